@@ -155,7 +155,7 @@ linters:
         linters: [contextcheck]
       # main owns the process: it exits and it prints.
       # So does a test binary that plays another process.
-      - path: ((^|/)cmd/.*|^hack/testreport/main|^hack/instancetypes/main|^sim/chaos/(member|mutate)/main|^hack/image/build/main|^sim/realmachines/shop/main|desired/kops/main|hack/tools/firing/main|_test)\.go$
+      - path: ((^|/)cmd/.*|^hack/testreport/main|^hack/(instancetypes|prices)/main|^sim/chaos/(member|mutate)/main|^hack/image/build/main|^sim/realmachines/shop/main|desired/kops/main|hack/tools/firing/main|_test)\.go$
         linters: [forbidigo]
         text: os\.Exit|fmt\.Print
       # synctest gives tests a clock of their own, in which sleeping costs nothing.

@@ -12,11 +12,12 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// Gone asks EC2 for a resource by its id, and reports whether there is none, or it has ended. That a list lacks it proves
-// nothing. It knows volumes and the parts of a network that AWS would create a second time.
+// Gone reports whether the EC2 resource with the given ID does not exist, has failed or is being deleted. It describes the
+// resource by ID, because being absent from a list does not prove that a resource is gone. It supports volumes, and the network
+// resources that AWS would create a second time if asked.
 func Gone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
-	answer, err := describe(ctx, c.EC2, id)
-	if err == nil && awsapi.Entries(answer) == 0 {
+	output, err := describeByID(ctx, c.EC2, id)
+	if err == nil && awsapi.Entries(output) == 0 {
 		err = errors.New("AWS neither shows it nor says that there is none")
 	}
 	if err != nil && awsapi.NotFound(err) {
@@ -26,7 +27,7 @@ func Gone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
 		return false, fmt.Errorf("ask for %s: %w", id, err)
 	}
 	var state string
-	switch out := answer.(type) {
+	switch out := output.(type) {
 	case *ec2.DescribeVolumesOutput:
 		state = string(out.Volumes[0].State)
 	case *ec2.DescribeNatGatewaysOutput:
@@ -35,7 +36,8 @@ func Gone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
 	return slices.Contains([]string{"error", "failed", "deleting", "deleted"}, state), nil
 }
 
-func describe(ctx context.Context, api *ec2.Client, id string) (any, error) {
+// describeByID makes the Describe call that matches the ID's prefix. Any other ID is treated as a volume ID.
+func describeByID(ctx context.Context, api *ec2.Client, id string) (any, error) {
 	ids := []string{id}
 	switch prefix, _, _ := strings.Cut(id, "-"); prefix {
 	case "vpc":

@@ -14,16 +14,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type alarmAnswers struct {
+type alarmResponses struct {
 	found []cwtypes.MetricAlarm
-	tags  []topology.Tags // of the alarm in the same place
+	tags  []topology.Tags // tags[i] belongs to found[i]
 }
 
-// observeAlarms finds alarms by what their names begin with, because CloudWatch cannot be
-// searched by tag; and only if a group is marked to have some, or the cluster ends, whose
-// groups go first. The alarms that AWS makes for scaling policies have other names.
+// observeAlarms finds alarms by name prefix, because CloudWatch cannot filter by tag. The prefix excludes the alarms that AWS
+// creates for scaling policies. The call is skipped unless a group has [topology.TagAlarms] or the cluster is being deleted, in
+// which case its groups may already be gone.
 func observeAlarms(ctx context.Context, o *observation) error {
-	if len(o.groupsWith(topology.TagAlarms)) == 0 && !o.scope.Ends {
+	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.Ends {
 		return nil
 	}
 	pages := cloudwatch.NewDescribeAlarmsPaginator(o.clients.CloudWatch, &cloudwatch.DescribeAlarmsInput{
@@ -40,23 +40,23 @@ func observeAlarmTags(ctx context.Context, o *observation) (err error) {
 		if err != nil {
 			return nil, err
 		}
-		return tagsFrom(out.Tags, func(t cwtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
+		return convertTags(out.Tags, func(t cwtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
 	}))
 	return err
 }
 
-// convertAlarms binds alarms to their names: nearly all calls take these.
+// convertAlarms binds each alarm to its name rather than its ARN, because nearly all CloudWatch calls take the name.
 func convertAlarms(o *observation) {
 	for i, a := range o.alarms.found {
 		tags := o.alarms.tags[i]
 		name := aws.ToString(a.AlarmName)
-		if !o.owns(tags) {
-			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, foreignName)
+		if !o.hasOwnershipTags(tags) {
+			o.addLeftover(candidate{kind: topology.KindAlarm, id: aws.ToString(a.AlarmArn), tags: tags}, reasonUntagged)
 			continue
 		}
 		periods := int(aws.ToInt32(a.EvaluationPeriods))
-		watches, balancer := o.watched(a.Dimensions)
-		o.add(name, topology.Alarm{
+		watches, balancer := o.resolveDimensions(a.Dimensions)
+		o.addResource(name, topology.Alarm{
 			Name: name, Description: aws.ToString(a.AlarmDescription), Watches: watches, LoadBalancer: balancer,
 			Namespace: aws.ToString(a.Namespace), Metric: aws.ToString(a.MetricName), Statistic: string(a.Statistic),
 			Comparison: string(a.ComparisonOperator), Threshold: aws.ToFloat64(a.Threshold),
@@ -69,29 +69,29 @@ func convertAlarms(o *observation) {
 	}
 }
 
-// watched tells what a metric is of. CloudWatch names what is behind a load balancer by
-// the end of its ARN.
-func (o *observation) watched(dimensions []cwtypes.Dimension) (watches, balancer topology.Ref) {
+// resolveDimensions returns the resource that an alarm's metric measures, and its load balancer if it has one. CloudWatch
+// identifies target groups and load balancers by the suffix of their ARN.
+func (o *observation) resolveDimensions(dimensions []cwtypes.Dimension) (watches, balancer topology.Ref) {
 	for _, d := range dimensions {
 		value := aws.ToString(d.Value)
 		switch aws.ToString(d.Name) {
 		case "AutoScalingGroupName":
-			watches = o.named(topology.KindAutoScalingGroup, value)
+			watches = o.refByName(topology.KindAutoScalingGroup, value)
 		case "TargetGroup":
-			watches = o.endingIn(topology.KindTargetGroup, ":"+value)
+			watches = o.refByIDSuffix(topology.KindTargetGroup, ":"+value)
 		case "LoadBalancer":
-			balancer = o.endingIn(topology.KindLoadBalancer, ":loadbalancer/"+value)
+			balancer = o.refByIDSuffix(topology.KindLoadBalancer, ":loadbalancer/"+value)
 		}
 	}
 	return watches, balancer
 }
 
-// endingIn finds a resource by the end of its id; one that is not in the topology is given.
-func (o *observation) endingIn(kind topology.Kind, end string) topology.Ref {
+// refByIDSuffix returns the resource of a kind whose ID ends in suffix, or a given reference if the topology has none.
+func (o *observation) refByIDSuffix(kind topology.Kind, suffix string) topology.Ref {
 	for ref, id := range o.bindings {
-		if ref.Kind == kind && strings.HasSuffix(id, end) {
+		if ref.Kind == kind && strings.HasSuffix(id, suffix) {
 			return ref
 		}
 	}
-	return topology.Given(end)
+	return topology.Given(suffix)
 }

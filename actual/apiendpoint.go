@@ -14,52 +14,56 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// APIEndpoint is where the load balancer in front of the API servers is reached; zero without one. Instances boot from
-// files that name it.
+// APIEndpoint is the address of the API load balancer, or zero if there is none. It is written into the boot files of
+// instances.
 type APIEndpoint struct {
 	DNSName string
-	// Addresses are the private ones, and those of IPv6, sorted; only observed if [Scope.APIAddresses]. There are
-	// none until the load balancer is active and has all of them.
+	// Addresses are the private IPv4 and the IPv6 addresses, sorted. They are only observed if [Scope.APIAddresses] is set, and
+	// are empty until the load balancer is active and has all of its addresses.
 	Addresses []string
-	// Classic tells a load balancer of the first generation.
+	// Classic is true for a Classic load balancer.
 	Classic bool
 }
 
-// observeAPIAddresses asks for the network interfaces of the load balancer: Elastic Load Balancing does not tell
-// the addresses that EC2 chose for it.
+// observeAPIAddresses reads the API load balancer's addresses from its network interfaces, because ELB does not report the
+// addresses that EC2 assigned.
 func observeAPIAddresses(ctx context.Context, o *observation) error {
-	own := o.apiBalancer()
-	if !o.scope.APIAddresses || own == nil || own.State != nil && own.State.Code == elbtypes.LoadBalancerStateEnumProvisioning {
+	balancer := o.apiBalancer()
+	if !o.scope.APIAddresses || balancer == nil {
+		return nil
+	}
+	if balancer.State != nil && balancer.State.Code == elbtypes.LoadBalancerStateEnumProvisioning {
 		return nil
 	}
 	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", aws.ToString(own.VpcId)), awsapi.Filter("interface-type", "network_load_balancer")},
+		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", aws.ToString(balancer.VpcId)), awsapi.Filter("interface-type", "network_load_balancer")},
 	})
-	cards, err := awsapi.All(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
-	ready := map[string]bool{} // by subnet
-	for _, card := range cards {
-		if !strings.HasPrefix(aws.ToString(card.Description), "ELB net/"+aws.ToString(own.LoadBalancerName)+"/") {
+	interfaces, err := awsapi.All(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
+	needsIPv6 := balancer.IpAddressType == elbtypes.IpAddressTypeDualstack
+	ready := map[string]bool{} // by subnet ID
+	for _, eni := range interfaces {
+		if !strings.HasPrefix(aws.ToString(eni.Description), "ELB net/"+aws.ToString(balancer.LoadBalancerName)+"/") {
 			continue
 		}
-		if address := aws.ToString(card.PrivateIpAddress); address != "" {
+		if address := aws.ToString(eni.PrivateIpAddress); address != "" {
 			o.apiAddresses = append(o.apiAddresses, address)
 		}
-		ready[aws.ToString(card.SubnetId)] = card.PrivateIpAddress != nil && (own.IpAddressType != elbtypes.IpAddressTypeDualstack || len(card.Ipv6Addresses) > 0)
-		for _, address := range card.Ipv6Addresses {
+		ready[aws.ToString(eni.SubnetId)] = eni.PrivateIpAddress != nil && (!needsIPv6 || len(eni.Ipv6Addresses) > 0)
+		for _, address := range eni.Ipv6Addresses {
 			o.apiAddresses = append(o.apiAddresses, aws.ToString(address.Ipv6Address))
 		}
 	}
-	// The interfaces appear one after another. Instances that booted with some of the addresses would all be replaced.
-	if slices.ContainsFunc(own.AvailabilityZones, func(z elbtypes.AvailabilityZone) bool { return !ready[aws.ToString(z.SubnetId)] }) {
+	// The interfaces appear one at a time. Never report a partial list: instances that booted with it would all be replaced later.
+	if slices.ContainsFunc(balancer.AvailabilityZones, func(z elbtypes.AvailabilityZone) bool { return !ready[aws.ToString(z.SubnetId)] }) {
 		o.apiAddresses = nil
 	}
 	slices.Sort(o.apiAddresses)
 	return err
 }
 
-// apiBalancer is the newest network load balancer in front of the API servers; nil if there is none.
+// apiBalancer returns the newest network load balancer for the API servers, or nil if there is none.
 func (o *observation) apiBalancer() *elbtypes.LoadBalancer {
-	for _, l := range o.ownLoadBalancers() {
+	for _, l := range o.ownedLoadBalancers() {
 		if o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagName] == "api."+o.scope.Cluster {
 			return &l
 		}
@@ -67,11 +71,12 @@ func (o *observation) apiBalancer() *elbtypes.LoadBalancer {
 	return nil
 }
 
+// apiEndpoint returns the endpoint of the API's network load balancer, or else that of its Classic load balancer.
 func (o *observation) apiEndpoint() APIEndpoint {
-	if own := o.apiBalancer(); own != nil {
-		return APIEndpoint{DNSName: aws.ToString(own.DNSName), Addresses: o.apiAddresses}
+	if balancer := o.apiBalancer(); balancer != nil {
+		return APIEndpoint{DNSName: aws.ToString(balancer.DNSName), Addresses: o.apiAddresses}
 	}
-	for _, c := range o.classics {
+	for _, c := range o.classicELBs {
 		if c.tags[topology.TagName] == "api."+o.scope.Cluster {
 			return APIEndpoint{DNSName: aws.ToString(c.DNSName), Classic: true}
 		}

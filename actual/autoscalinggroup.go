@@ -14,14 +14,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type autoScalingGroupAnswers struct {
+type autoScalingGroupResponses struct {
 	found []asgtypes.AutoScalingGroup
-	// warm are the instances of the groups' warm pools, by group.
-	warm map[string][]asgtypes.Instance
+	// warmInstances are the instances in each group's warm pool, by group name.
+	warmInstances map[string][]asgtypes.Instance
 }
 
-// observeAutoScalingGroups leaves out the groups that are being deleted, which is the only
-// thing AWS gives a group a status for.
+// observeAutoScalingGroups reads the cluster's groups, except those that are being deleted. AWS only sets a group's Status
+// during deletion.
 func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(o.clients.AutoScaling, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{
@@ -37,17 +37,17 @@ func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 	return err
 }
 
-// pinnedVersion is the version of a launch template that a group makes instances from.
+// pinnedVersion returns the launch template version that a group launches new instances from.
 func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
 	spec := awsapi.TemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
 	}
-	return o.resolve(aws.ToString(spec.LaunchTemplateId), aws.ToString(spec.Version))
+	return o.resolveVersion(aws.ToString(spec.LaunchTemplateId), aws.ToString(spec.Version))
 }
 
-// follows is the word of a group that names its version by none of the numbers.
-func follows(g asgtypes.AutoScalingGroup) string {
+// versionAlias returns "$Latest" or "$Default" if the group uses that alias, or "" if it is pinned to a version number.
+func versionAlias(g asgtypes.AutoScalingGroup) string {
 	spec := awsapi.TemplateOf(g)
 	if spec == nil {
 		return ""
@@ -65,54 +65,55 @@ func convertAutoScalingGroups(o *observation) {
 	for _, g := range o.groups.found {
 		name := aws.ToString(g.AutoScalingGroupName)
 		tags := groupTags(g.Tags)
-		if !o.owns(tags) {
+		if !o.hasOwnershipTags(tags) {
 			continue
 		}
 		tags = markUnpropagated(tags, g.Tags)
 		pinned := o.pinnedVersion(g)
-		o.add(name, topology.AutoScalingGroup{
+		o.addResource(name, topology.AutoScalingGroup{
 			Name:                 name,
 			Role:                 topology.RoleOf(tags),
-			LaunchTemplate:       o.ref(&pinned.template),
+			LaunchTemplate:       o.refByID(&pinned.template),
 			Template:             o.launchTemplates.digests[pinned],
-			Follows:              follows(g),
+			Follows:              versionAlias(g),
 			BootHash:             o.launchTemplates.bootHashes[pinned],
-			Mixed:                mixedInstances(g.MixedInstancesPolicy),
+			Mixed:                convertMixedInstances(g.MixedInstancesPolicy),
 			Min:                  int(aws.ToInt32(g.MinSize)),
 			Max:                  int(aws.ToInt32(g.MaxSize)),
-			Subnets:              o.refsOf(split(aws.ToString(g.VPCZoneIdentifier))),
+			Subnets:              o.refsByID(splitSubnetIDs(aws.ToString(g.VPCZoneIdentifier))),
 			Zones:                slices.Sorted(slices.Values(g.AvailabilityZones)),
-			TargetGroups:         o.refsOf(g.TargetGroupARNs),
-			ClassicLoadBalancers: o.classicsOf(g.LoadBalancerNames),
-			Metrics:              sortedTexts(g.EnabledMetrics, func(m asgtypes.EnabledMetric) *string { return m.Metric }),
+			TargetGroups:         o.refsByID(g.TargetGroupARNs),
+			ClassicLoadBalancers: o.classicRefs(g.LoadBalancerNames),
+			Metrics:              sortedStrings(g.EnabledMetrics, func(m asgtypes.EnabledMetric) *string { return m.Metric }),
 			ProtectFromScaleIn:   aws.ToBool(g.NewInstancesProtectedFromScaleIn),
 			SuspendedProcesses:   suspendedProcesses(g),
 			MaxInstanceLifetime:  int(aws.ToInt32(g.MaxInstanceLifetime)),
 			CapacityRebalance:    aws.ToBool(g.CapacityRebalance),
 			BalancerHealth:       topology.RoleOf(tags) == topology.ControlPlane && strings.Contains(aws.ToString(g.HealthCheckType), "ELB"),
-			WarmPool:             warmPool(g.WarmPoolConfiguration),
+			WarmPool:             convertWarmPool(g.WarmPoolConfiguration),
 			Tags:                 tags,
 			Ownership:            topology.Owned,
 		})
 	}
 }
 
-// suspendedProcesses leaves out what Quorate itself has suspended for a while. That is neither drift nor a change to plan.
+// suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended temporarily. That
+// suspension is not drift, and must not appear in a plan.
 func suspendedProcesses(g asgtypes.AutoScalingGroup) []string {
 	others := slices.DeleteFunc(slices.Clone(g.SuspendedProcesses), func(p asgtypes.SuspendedProcess) bool {
 		return slices.ContainsFunc(g.Tags, func(t asgtypes.TagDescription) bool {
 			return aws.ToString(t.Key) == topology.TagSuspended && aws.ToString(t.Value) == aws.ToString(p.ProcessName)
 		})
 	})
-	return sortedTexts(others, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName })
+	return sortedStrings(others, func(p asgtypes.SuspendedProcess) *string { return p.ProcessName })
 }
 
 func groupTags(list []asgtypes.TagDescription) topology.Tags {
-	return tagsFrom(list, func(t asgtypes.TagDescription) (*string, *string) { return t.Key, t.Value })
+	return convertTags(list, func(t asgtypes.TagDescription) (*string, *string) { return t.Key, t.Value })
 }
 
-// groupsWith are the names of the groups that have a tag.
-func (o *observation) groupsWith(tag string) []*string {
+// groupNamesWithTag returns the names of the groups that have the tag key.
+func (o *observation) groupNamesWithTag(tag string) []*string {
 	var names []*string
 	for _, g := range o.groups.found {
 		if _, has := groupTags(g.Tags)[tag]; has {
@@ -122,8 +123,9 @@ func (o *observation) groupsWith(tag string) []*string {
 	return names
 }
 
-// marks are the tags that are no part of a topology, of the groups of either kind that have any.
-func (o *observation) marks() map[topology.Ref]topology.Tags {
+// collectMarks returns the tags in which Quorate records its progress ([topology.IsMark]), for each security group and Auto
+// Scaling group that has any.
+func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
 	marks := map[topology.Ref]topology.Tags{}
 	for ref, value := range o.applied {
 		marks[ref] = topology.Tags{topology.TagApplied: value}
@@ -147,8 +149,8 @@ func (o *observation) desiredCapacities() map[topology.Ref]int {
 	return desired
 }
 
-// markUnpropagated changes the value of tags that stay on the group, because every tag
-// is meant to reach the instances.
+// markUnpropagated returns a copy of tags with a note appended to each value that is not propagated at launch. All tags must
+// reach the instances, so this makes the plan show a difference.
 func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topology.Tags {
 	marked := maps.Clone(tags)
 	for _, t := range list {
@@ -159,11 +161,11 @@ func markUnpropagated(tags topology.Tags, list []asgtypes.TagDescription) topolo
 	return marked
 }
 
-// split reads the comma-separated subnets of a group.
-func split(list string) []string {
+// splitSubnetIDs parses a group's comma-separated list of subnet IDs.
+func splitSubnetIDs(list string) []string {
 	return slices.DeleteFunc(strings.Split(strings.ReplaceAll(list, " ", ""), ","), func(s string) bool { return s == "" })
 }
 
-func sortedTexts[T any](list []T, text func(T) *string) []string {
+func sortedStrings[T any](list []T, text func(T) *string) []string {
 	return slices.Sorted(slices.Values(awsapi.Texts(list, text)))
 }

@@ -9,33 +9,32 @@ import (
 )
 
 var (
-	// hashLine names the configuration in the document that kops's user data hold.
-	hashLine = regexp.MustCompile(`(?m)^NodeupConfigHash: (\S+)\s*$`)
-	// packed is that document, if the manifest says spec.compressUserData: base64 of gzip.
-	packed = regexp.MustCompile(`H4sI[A-Za-z0-9+/]+=*`)
+	// configHashLine matches the hash of the nodeup configuration in kops's user data.
+	configHashLine = regexp.MustCompile(`(?m)^NodeupConfigHash: (\S+)\s*$`)
+	// gzipBase64 matches the base64-encoded gzip data that has the hash if the manifest sets spec.compressUserData.
+	gzipBase64 = regexp.MustCompile(`H4sI[A-Za-z0-9+/]+=*`)
 )
 
-// maxDocument is far above EC2's limit for user data.
-const maxDocument = 1 << 20
+// maxDecompressedSize limits decompression. It is far above EC2's size limit for user data.
+const maxDecompressedSize = 1 << 20
 
-// bootHash is the hash of the configuration that instances with these user data wait for; empty for those that wait for
-// none, as bastions.
+// bootHash returns the hash of the nodeup configuration that the user data expects, or "" if it has none, as for bastions.
 func bootHash(userData string) string {
-	if text := packed.FindString(userData); text != "" {
-		userData = unpack(text)
+	if text := gzipBase64.FindString(userData); text != "" {
+		userData = decompressBase64(text)
 	}
-	if found := hashLine.FindStringSubmatch(userData); found != nil {
+	if found := configHashLine.FindStringSubmatch(userData); found != nil {
 		return found[1]
 	}
 	return ""
 }
 
-// unpack gives as much as can be read.
-func unpack(text string) string {
+// decompressBase64 decodes and decompresses text. On an error, it returns what it has read so far.
+func decompressBase64(text string) string {
 	reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(text)))
 	if err != nil {
 		return ""
 	}
-	document, _ := io.ReadAll(io.LimitReader(reader, maxDocument))
+	document, _ := io.ReadAll(io.LimitReader(reader, maxDecompressedSize))
 	return string(document)
 }

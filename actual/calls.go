@@ -17,23 +17,23 @@ var (
 	page1000 = aws.Int32(1000)
 )
 
-// existing asks for each item, and drops what was not found.
-func existing[Item, T any](ctx context.Context, items []Item, ask func(context.Context, Item) (*T, error)) (found []T, err error) {
-	answers, err := awsapi.Each(ctx, items, awsapi.IfThere(ask))
-	for _, a := range answers {
-		if a != nil {
-			found = append(found, *a)
+// fetchExisting calls fetch for each item concurrently, and omits the items that AWS does not find.
+func fetchExisting[Item, T any](ctx context.Context, items []Item, fetch func(context.Context, Item) (*T, error)) (found []T, err error) {
+	results, err := awsapi.Each(ctx, items, awsapi.IfThere(fetch))
+	for _, result := range results {
+		if result != nil {
+			found = append(found, *result)
 		}
 	}
 	return found, err
 }
 
-// byKey asks for each key, and makes a map of the keys and their answers.
-func byKey[T any](ctx context.Context, keys []string, ask func(context.Context, string) (T, error)) (map[string]T, error) {
-	answers, err := awsapi.Each(ctx, keys, ask)
+// fetchByKey calls fetch for each key concurrently, and returns the results by key.
+func fetchByKey[T any](ctx context.Context, keys []string, fetch func(context.Context, string) (T, error)) (map[string]T, error) {
+	responses, err := awsapi.Each(ctx, keys, fetch)
 	m := make(map[string]T, len(keys))
 	for i, key := range keys {
-		m[key] = answers[i]
+		m[key] = responses[i]
 	}
 	return m, err
 }

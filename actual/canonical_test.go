@@ -44,7 +44,7 @@ func TestWhoseAResourceIs(t *testing.T) {
 		{"nobody's", "subnet-4", nil, identity{}, false},
 		{"ours without a name", "subnet-5", ours.With(topology.Tags{topology.TagName: ""}), identity{}, false},
 	} {
-		got, ok := o.identify(candidate{kind: topology.KindSubnet, id: c.id, tags: c.tags})
+		got, ok := o.identifyResource(candidate{kind: topology.KindSubnet, id: c.id, tags: c.tags})
 		if got != c.want || ok != c.ok {
 			t.Errorf("%s: got %v %v, want %v %v", c.name, got, ok, c.want, c.ok)
 		}
@@ -57,7 +57,7 @@ func TestWhoseAResourceIs(t *testing.T) {
 func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 	o := blank(t)
 	o.refs["nat-1"] = topology.Ref{Kind: topology.KindNATGateway, Name: "a." + testCluster}
-	got := o.routes("rtb-1", []ec2types.Route{
+	got := o.convertRoutes("rtb-1", []ec2types.Route{
 		{DestinationCidrBlock: aws.String("172.20.0.0/16"), GatewayId: aws.String("local"), Origin: ec2types.RouteOriginCreateRouteTable},
 		{DestinationIpv6CidrBlock: aws.String("::/0"), EgressOnlyInternetGatewayId: aws.String("eigw-1"), Origin: ec2types.RouteOriginCreateRoute},
 		{DestinationCidrBlock: aws.String("10.1.0.0/16"), GatewayId: aws.String("vgw-1"), Origin: ec2types.RouteOriginEnableVgwRoutePropagation},
@@ -82,7 +82,7 @@ func TestOnlyRoutesThatAUserWroteAreSeen(t *testing.T) {
 
 func TestAssociationsThatGoAreGone(t *testing.T) {
 	o := blank(t)
-	got := o.associated(ec2types.RouteTable{Associations: []ec2types.RouteTableAssociation{
+	got := o.associatedSubnets(ec2types.RouteTable{Associations: []ec2types.RouteTableAssociation{
 		{Main: aws.Bool(true)},
 		{SubnetId: aws.String("subnet-b"), AssociationState: &ec2types.RouteTableAssociationState{State: ec2types.RouteTableAssociationStateCodeAssociating}},
 		{SubnetId: aws.String("subnet-a")},
@@ -101,7 +101,7 @@ func TestSubnetsOfTheAmazonBlockAreWrittenByTheirPlaceInIt(t *testing.T) {
 		"2600:1f13:abc:4e00::/64": "2600:1f13:abc:4e00::/64", // beyond the block
 		"2600:1f13:abc:4d00::/60": "2600:1f13:abc:4d00::/60",
 	} {
-		if got := relativeTo(block, netip.MustParsePrefix(cidr)); got != want {
+		if got := formatRelativeCIDR(block, netip.MustParsePrefix(cidr)); got != want {
 			t.Errorf("%s is written %s, want %s", cidr, got, want)
 		}
 	}
@@ -124,7 +124,7 @@ func TestOnlyAnAssociatedBlockOfAmazonsCounts(t *testing.T) {
 		{"brought along", association("ipv6pool-ec2-1", ec2types.VpcCidrBlockStateCodeAssociated), false},
 		{"none", ec2types.Vpc{}, false},
 	} {
-		if _, got := amazonBlock(c.vpc); got != c.want {
+		if _, got := amazonIPv6Block(c.vpc); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -145,8 +145,8 @@ func TestPortsAreWrittenOnlyWhereTheProtocolHasSome(t *testing.T) {
 		{"4", 0, 65535, "4", -1, -1},
 		{"-1", 0, 0, "-1", -1, -1},
 	} {
-		name := protocol(c.number)
-		from, to := ports(name, ec2types.SecurityGroupRule{FromPort: &c.from, ToPort: &c.to})
+		name := protocolName(c.number)
+		from, to := portRange(name, ec2types.SecurityGroupRule{FromPort: &c.from, ToPort: &c.to})
 		if name != c.want || from != c.wantFrom || to != c.wantTo {
 			t.Errorf("%s %d-%d became %s %d-%d, want %s %d-%d", c.number, c.from, c.to, name, from, to, c.want, c.wantFrom, c.wantTo)
 		}
@@ -154,7 +154,7 @@ func TestPortsAreWrittenOnlyWhereTheProtocolHasSome(t *testing.T) {
 }
 
 func TestPoliciesAreReadAsIAMEncodesThem(t *testing.T) {
-	got, err := policyDocument(`%7B%22Statement%22%3A%5B%7B%22Action%22%3A%5B%22s3%3AGet%2A%22%5D%2C%22Resource%22%3A%22a+b%22%7D%5D%7D`)
+	got, err := decodePolicy(`%7B%22Statement%22%3A%5B%7B%22Action%22%3A%5B%22s3%3AGet%2A%22%5D%2C%22Resource%22%3A%22a+b%22%7D%5D%7D`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +164,7 @@ func TestPoliciesAreReadAsIAMEncodesThem(t *testing.T) {
 }
 
 func TestTagsThatPlacesDisagreeOnEqualNothingWanted(t *testing.T) {
-	got := agreedTags(
+	got := mergeTagSets(
 		topology.Tags{"same": "1", "missing": "1", "other": "1"},
 		topology.Tags{"same": "1", "other": "2"},
 		topology.Tags{"same": "1", "missing": "1", "other": "2", "extra": ""},
@@ -177,7 +177,7 @@ func TestTagsThatPlacesDisagreeOnEqualNothingWanted(t *testing.T) {
 
 func TestTheRootDeviceComesFirstUnderItsOwnName(t *testing.T) {
 	ebs := &ec2types.LaunchTemplateEbsBlockDevice{VolumeType: ec2types.VolumeTypeGp3, VolumeSize: aws.Int32(64)}
-	got := blockDevices([]ec2types.LaunchTemplateBlockDeviceMapping{
+	got := convertBlockDevices([]ec2types.LaunchTemplateBlockDeviceMapping{
 		{DeviceName: aws.String("/dev/sdc"), VirtualName: aws.String("ephemeral0")},
 		{DeviceName: aws.String("/dev/xvda"), Ebs: ebs},
 		{DeviceName: aws.String("/dev/sdb"), Ebs: &ec2types.LaunchTemplateEbsBlockDevice{VolumeType: ec2types.VolumeTypeGp2, VolumeSize: aws.Int32(8), Iops: aws.Int32(100)}},
@@ -199,8 +199,8 @@ func TestImagesAreAskedForAsKopsDoes(t *testing.T) {
 		"ubuntu/ubuntu/noble-1":       {"", "099720109477", "ubuntu/noble-1"},
 		"my-image":                    {"", "self", "my-image"},
 	} {
-		q := imageQuestion(name)
-		got := [3]string{first(q.ImageIds), first(q.Owners), first(first(q.Filters).Values)}
+		q := describeImagesInput(name)
+		got := [3]string{firstOrZero(q.ImageIds), firstOrZero(q.Owners), firstOrZero(firstOrZero(q.Filters).Values)}
 		if got != want {
 			t.Errorf("%s is asked for as %q, want %q", name, got, want)
 		}
@@ -209,7 +209,7 @@ func TestImagesAreAskedForAsKopsDoes(t *testing.T) {
 
 func TestTheNewestOfSeveralImagesIsTaken(t *testing.T) {
 	image := func(id, date string) ec2types.Image { return ec2types.Image{ImageId: &id, CreationDate: &date} }
-	got := newest([]ec2types.Image{image("ami-2", "2026-01-02T00:00:00.000Z"), image("ami-3", "2026-03-01T00:00:00.000Z"), image("ami-1", "2025-12-31T00:00:00.000Z")})
+	got := newestImage([]ec2types.Image{image("ami-2", "2026-01-02T00:00:00.000Z"), image("ami-3", "2026-03-01T00:00:00.000Z"), image("ami-1", "2025-12-31T00:00:00.000Z")})
 	if aws.ToString(got.ImageId) != "ami-3" {
 		t.Errorf("got %s", aws.ToString(got.ImageId))
 	}
@@ -223,18 +223,18 @@ func TestAListenerForwardsWhereItsActionSays(t *testing.T) {
 			TargetGroups: []elbtypes.TargetGroupTuple{{TargetGroupArn: arn}},
 		}}}},
 	} {
-		if got := forwardsTo(listener); got != arn {
+		if got := defaultTargetGroup(listener); got != arn {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }
 
 func TestAVolumeSaysWhichMemberItIs(t *testing.T) {
-	etcd, member, members, ok := etcdSeat(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
+	etcd, member, members, ok := parseEtcdTag(topology.Tags{"Name": "x", "k8s.io/etcd/events": "b/c,a,b"})
 	if !ok || etcd != "events" || member != "b" || !cmp.Equal(members, []string{"a", "b", "c"}) {
 		t.Errorf("got %s %s %v %v", etcd, member, members, ok)
 	}
-	if _, _, _, ok := etcdSeat(topology.Tags{"Name": "pvc-1", "kubernetes.io/created-for/pvc/name": "data"}); ok {
+	if _, _, _, ok := parseEtcdTag(topology.Tags{"Name": "pvc-1", "kubernetes.io/created-for/pvc/name": "data"}); ok {
 		t.Error("a volume of Kubernetes was taken for etcd's")
 	}
 }

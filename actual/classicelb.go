@@ -15,28 +15,28 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type classicAnswer struct {
+type classicResponse struct {
 	classictypes.LoadBalancerDescription
 	tags       topology.Tags
 	attributes classictypes.LoadBalancerAttributes
 }
 
-// apiAndBastion are the prefixes of the names of the load balancers that kops makes.
-var apiAndBastion = []string{"api", "bastion"}
+// balancerPrefixes are the name prefixes of the load balancers that kops creates.
+var balancerPrefixes = []string{"api", "bastion"}
 
-// observeClassicELBs asks by name, and only where something points to one: AWS cannot be asked for
-// them by tag, and a cluster that has none is not to pay for it.
+// observeClassicELBs describes the Classic load balancers that something in the cluster refers to. AWS cannot filter them by
+// tag, and this way a cluster without any makes no extra calls.
 func observeClassicELBs(ctx context.Context, o *observation) (err error) {
-	o.classics, err = existing(ctx, o.classicNames(), o.classicNamed)
+	o.classicELBs, err = fetchExisting(ctx, o.classicNames(), o.describeClassicELB)
 	return err
 }
 
-// classicNames are the names of those that may be the cluster's: what the manifest wants, what the groups
-// that kops puts behind them are attached to, what its names lead to, and what another one is taking the
-// place of and is still there, cut off from everything.
+// classicNames returns the names of the Classic load balancers that may belong to the cluster. It collects them from the
+// manifest, the attachments of non-worker groups, the DNS aliases and [topology.TagReplaces]. The tag finds a replaced load
+// balancer that still exists although nothing else refers to it.
 func (o *observation) classicNames() []string {
 	var names []string
-	for _, name := range o.wanted(topology.KindClassicELB) {
+	for _, name := range o.wantedNames(topology.KindClassicELB) {
 		prefix, _, _ := strings.Cut(name, ".")
 		names = append(names, topology.LoadBalancerName(prefix, o.scope.Cluster))
 	}
@@ -47,10 +47,10 @@ func (o *observation) classicNames() []string {
 	}
 	for _, r := range o.records {
 		if r.AliasTarget != nil {
-			names = append(names, o.classicBehind(aws.ToString(r.AliasTarget.DNSName))...)
+			names = append(names, o.classicNamesForHost(aws.ToString(r.AliasTarget.DNSName))...)
 		}
 	}
-	for _, l := range o.ownLoadBalancers() {
+	for _, l := range o.ownedLoadBalancers() {
 		if replaces, ok := topology.ParseReplaces(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagReplaces]); ok {
 			names = append(names, replaces.AWSName)
 		}
@@ -59,15 +59,18 @@ func (o *observation) classicNames() []string {
 	return slices.Compact(names)
 }
 
-// classicBehind is the name of the cluster's Classic load balancer that has the host name, if it is one:
-// NAME-NUMBER.REGION.elb.amazonaws.com, where the second generation has NAME-NUMBER.elb.REGION.
-func (o *observation) classicBehind(host string) []string {
-	second := slices.ContainsFunc(o.ownLoadBalancers(), func(l elbtypes.LoadBalancer) bool { return hostOf(aws.ToString(l.DNSName)) == hostOf(host) })
-	host = strings.TrimPrefix(hostOf(host), "internal-")
-	if second || !strings.Contains(host, "."+o.scope.Region+".elb.") {
+// classicNamesForHost returns the name of the cluster's Classic load balancer with the given DNS name as a one-element slice,
+// or nil. Classic DNS names have the form NAME-NUMBER.REGION.elb.amazonaws.com, while network load balancers have
+// NAME-NUMBER.elb.REGION.amazonaws.com.
+func (o *observation) classicNamesForHost(host string) []string {
+	isNetworkBalancer := slices.ContainsFunc(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) bool {
+		return normalizeHost(aws.ToString(l.DNSName)) == normalizeHost(host)
+	})
+	host = strings.TrimPrefix(normalizeHost(host), "internal-")
+	if isNetworkBalancer || !strings.Contains(host, "."+o.scope.Region+".elb.") {
 		return nil
 	}
-	for _, prefix := range apiAndBastion {
+	for _, prefix := range balancerPrefixes {
 		if name := topology.LoadBalancerName(prefix, o.scope.Cluster); strings.HasPrefix(host, name+"-") {
 			return []string{name}
 		}
@@ -75,19 +78,19 @@ func (o *observation) classicBehind(host string) []string {
 	return nil
 }
 
-// classicNamed asks side by side for all that there is to know of one.
-func (o *observation) classicNamed(ctx context.Context, name string) (*classicAnswer, error) {
-	var a classicAnswer
+// describeClassicELB reads the description, tags and attributes of a Classic load balancer concurrently.
+func (o *observation) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
+	var a classicResponse
 	return &a, awsapi.Together(func() error {
 		out, err := o.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
 		if err == nil {
-			a.LoadBalancerDescription = first(out.LoadBalancerDescriptions)
+			a.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
 		}
 		return err
 	}, func() error {
 		out, err := o.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{name}})
 		if err == nil {
-			a.tags = tagsFrom(first(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) { return t.Key, t.Value })
+			a.tags = convertTags(firstOrZero(out.TagDescriptions).Tags, func(t classictypes.Tag) (*string, *string) { return t.Key, t.Value })
 		}
 		return err
 	}, func() error {
@@ -100,15 +103,15 @@ func (o *observation) classicNamed(ctx context.Context, name string) (*classicAn
 }
 
 func convertClassicELBs(o *observation) {
-	for _, a := range o.classics {
-		if !o.isOwnBalancer(a.tags) {
+	for _, a := range o.classicELBs {
+		if !o.isOwnedBalancer(a.tags) {
 			continue
 		}
 		name := aws.ToString(a.LoadBalancerName)
-		o.add(name, topology.ClassicELB{
+		o.addResource(name, topology.ClassicELB{
 			Name: a.tags[topology.TagName], AWSName: name, Internal: aws.ToString(a.Scheme) == "internal",
-			Subnets: o.refsOf(a.Subnets), SecurityGroups: o.refsOf(a.SecurityGroups),
-			Listeners: classicListeners(a.ListenerDescriptions), HealthCheck: classicCheck(a.HealthCheck),
+			Subnets: o.refsByID(a.Subnets), SecurityGroups: o.refsByID(a.SecurityGroups),
+			Listeners: convertClassicListeners(a.ListenerDescriptions), HealthCheck: convertClassicHealthCheck(a.HealthCheck),
 			CrossZone:       cmp.Or(a.attributes.CrossZoneLoadBalancing, &classictypes.CrossZoneLoadBalancing{}).Enabled,
 			IdleTimeout:     int(aws.ToInt32(cmp.Or(a.attributes.ConnectionSettings, &classictypes.ConnectionSettings{}).IdleTimeout)),
 			DrainingTimeout: a.drainingTimeout(),
@@ -118,7 +121,7 @@ func convertClassicELBs(o *observation) {
 	}
 }
 
-func classicListeners(list []classictypes.ListenerDescription) []topology.ClassicListener {
+func convertClassicListeners(list []classictypes.ListenerDescription) []topology.ClassicListener {
 	var listeners []topology.ClassicListener
 	for _, d := range list {
 		if l := d.Listener; l != nil {
@@ -133,7 +136,7 @@ func classicListeners(list []classictypes.ListenerDescription) []topology.Classi
 	return listeners
 }
 
-func classicCheck(c *classictypes.HealthCheck) topology.ClassicCheck {
+func convertClassicHealthCheck(c *classictypes.HealthCheck) topology.ClassicCheck {
 	c = cmp.Or(c, &classictypes.HealthCheck{})
 	return topology.ClassicCheck{
 		Target: aws.ToString(c.Target), Interval: int(aws.ToInt32(c.Interval)), Timeout: int(aws.ToInt32(c.Timeout)),
@@ -141,26 +144,27 @@ func classicCheck(c *classictypes.HealthCheck) topology.ClassicCheck {
 	}
 }
 
-// drainingTimeout is zero while draining is off, whatever time is remembered.
-func (a classicAnswer) drainingTimeout() int {
+// drainingTimeout returns the connection draining timeout in seconds, or zero if draining is off. AWS keeps reporting the last
+// timeout in that case.
+func (a classicResponse) drainingTimeout() int {
 	if d := a.attributes.ConnectionDraining; d != nil && d.Enabled {
 		return int(aws.ToInt32(d.Timeout))
 	}
 	return 0
 }
 
-func (a classicAnswer) accessLog() topology.AccessLog {
+func (a classicResponse) accessLog() topology.AccessLog {
 	if log := a.attributes.AccessLog; log != nil && log.Enabled {
 		return topology.AccessLog{Bucket: aws.ToString(log.S3BucketName), Prefix: aws.ToString(log.S3BucketPrefix), Interval: int(aws.ToInt32(log.EmitInterval))}
 	}
 	return topology.AccessLog{}
 }
 
-// classicsOf resolves the Classic load balancers that a group is attached to.
-func (o *observation) classicsOf(names []string) []topology.Ref {
+// classicRefs converts the names of Classic load balancers to sorted references.
+func (o *observation) classicRefs(names []string) []topology.Ref {
 	var refs []topology.Ref
 	for _, name := range names {
-		ref := o.ref(&name)
+		ref := o.refByID(&name)
 		if ref.Kind != topology.KindClassicELB {
 			ref = topology.Given(name) // something else may have the same name
 		}
@@ -169,11 +173,12 @@ func (o *observation) classicsOf(names []string) []topology.Ref {
 	return topology.SortRefs(refs)
 }
 
-// takesOver reports whether a load balancer is taking the place of a Classic one that is still there. The
-// tag that says so is then how it came to be, and not what the manifest wants; later it is left over.
-func (o *observation) takesOver(tags topology.Tags) bool {
+// isReplacingClassicELB reports whether [topology.TagReplaces] names a Classic load balancer of the cluster that still exists.
+// As long as it does, the tag tracks the migration and is hidden from the plan. Afterwards the tag is obsolete, and shows up as
+// a difference.
+func (o *observation) isReplacingClassicELB(tags topology.Tags) bool {
 	replaces, ok := topology.ParseReplaces(tags[topology.TagReplaces])
-	return ok && slices.ContainsFunc(o.classics, func(a classicAnswer) bool {
-		return aws.ToString(a.LoadBalancerName) == replaces.AWSName && o.isOwnBalancer(a.tags)
+	return ok && slices.ContainsFunc(o.classicELBs, func(a classicResponse) bool {
+		return aws.ToString(a.LoadBalancerName) == replaces.AWSName && o.isOwnedBalancer(a.tags)
 	})
 }

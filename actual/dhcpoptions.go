@@ -12,7 +12,7 @@ import (
 )
 
 func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
-	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{Filters: o.ours(), MaxResults: page1000})
+	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{Filters: o.ownershipFilters(), MaxResults: page1000})
 	o.dhcpOptions, err = awsapi.All(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
 	return err
 }
@@ -21,25 +21,25 @@ func convertDHCPOptions(o *observation) {
 	for _, d := range o.dhcpOptions {
 		id := aws.ToString(d.DhcpOptionsId)
 		tags := ec2Tags(d.Tags)
-		who, ok := o.identify(candidate{kind: topology.KindDHCPOptions, id: id, tags: tags})
+		ident, ok := o.identifyResource(candidate{kind: topology.KindDHCPOptions, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		options := topology.DHCPOptions{Name: who.name, Tags: tags, Ownership: who.owner}
+		options := topology.DHCPOptions{Name: ident.name, Tags: tags, Ownership: ident.owner}
 		for _, c := range d.DhcpConfigurations {
 			switch values := awsapi.Texts(c.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(c.Key) {
 			case "domain-name":
-				options.DomainName = first(values)
+				options.DomainName = firstOrZero(values)
 			case "domain-name-servers":
-				options.DomainNameServers = values // in the order that instances ask them
+				options.DomainNameServers = values // not sorted: instances query them in this order
 			}
 		}
-		o.add(id, options)
+		o.addResource(id, options)
 	}
 }
 
-// first is the first element, or the zero value.
-func first[T any](list []T) (value T) {
+// firstOrZero returns the first element of list, or the zero value if it is empty.
+func firstOrZero[T any](list []T) (value T) {
 	if len(list) > 0 {
 		value = list[0]
 	}

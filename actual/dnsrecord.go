@@ -19,8 +19,8 @@ import (
 // page300 is Route 53's largest page of records.
 var page300 = aws.Int32(300)
 
-// RecordNames are the names whose records may be the cluster's: those that kops gives
-// inside the cluster's own name, and those that the manifest gives.
+// RecordNames returns the DNS names that the cluster may have records for: kops's standard names under the cluster's domain,
+// and the names from the manifest.
 func (s Scope) RecordNames() (names []string) {
 	for _, prefix := range []string{"api", "api.internal", "bastion", "kops-controller.internal"} {
 		names = append(names, prefix+"."+s.Cluster)
@@ -32,36 +32,35 @@ func (s Scope) RecordNames() (names []string) {
 	return names
 }
 
-// recordNames are those that can be in the hosted zone, in Route 53's order.
+// recordNames returns the entries of [Scope.RecordNames] that can be in the hosted zone, in Route 53's sort order.
 func (o *observation) recordNames() []string {
 	names := slices.DeleteFunc(o.scope.RecordNames(), func(name string) bool {
-		return !o.inCluster(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
+		return !o.isInClusterDomain(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
 	})
 	slices.SortFunc(names, func(a, b string) int { return strings.Compare(awsapi.DNSOrder(a), awsapi.DNSOrder(b)) })
 	return slices.Compact(names)
 }
 
-// span is a part of a zone in Route 53's order, both ends included.
-type span struct{ from, to string }
+// A nameRange is an inclusive range of record names in Route 53's sort order.
+type nameRange struct{ from, to string }
 
-// spans are the parts of the zone to read: what lies inside the cluster's own name is
-// mostly one page, and a name outside of it is one of its own.
-func (o *observation) spans() []span {
-	var spans []span
+// recordRanges returns the ranges of the zone to list. The names under the cluster's domain share a range, which usually fits
+// on one page. Every other name gets its own range.
+func (o *observation) recordRanges() []nameRange {
+	var ranges []nameRange
 	for _, name := range o.recordNames() {
-		last := len(spans) - 1
-		if last >= 0 && o.inCluster(name) && o.inCluster(spans[last].to) {
-			spans[last].to = name
+		last := len(ranges) - 1
+		if last >= 0 && o.isInClusterDomain(name) && o.isInClusterDomain(ranges[last].to) {
+			ranges[last].to = name
 		} else {
-			spans = append(spans, span{name, name})
+			ranges = append(ranges, nameRange{name, name})
 		}
 	}
-	return spans
+	return ranges
 }
 
-// inCluster reports whether a name lies inside the cluster's own, where kops and the
-// dns-controller write.
-func (o *observation) inCluster(name string) bool {
+// isInClusterDomain reports whether name is a subdomain of the cluster name, where kops and dns-controller create records.
+func (o *observation) isInClusterDomain(name string) bool {
 	return strings.HasSuffix(name, "."+o.scope.Cluster)
 }
 
@@ -69,9 +68,9 @@ func observeDNSRecords(ctx context.Context, o *observation) error {
 	if o.zone.id == "" {
 		return nil
 	}
-	answers, err := awsapi.Each(ctx, o.spans(), o.recordsIn)
+	responses, err := awsapi.Each(ctx, o.recordRanges(), o.listRecords)
 	names := o.recordNames()
-	for _, r := range slices.Concat(answers...) {
+	for _, r := range slices.Concat(responses...) {
 		if slices.Contains(names, recordName(r)) && (r.Type == dnstypes.RRTypeA || r.Type == dnstypes.RRTypeAaaa) {
 			o.records = append(o.records, r)
 		}
@@ -79,7 +78,7 @@ func observeDNSRecords(ctx context.Context, o *observation) error {
 	return err
 }
 
-func (o *observation) recordsIn(ctx context.Context, s span) ([]dnstypes.ResourceRecordSet, error) {
+func (o *observation) listRecords(ctx context.Context, s nameRange) ([]dnstypes.ResourceRecordSet, error) {
 	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &o.zone.id, StartRecordName: &s.from, MaxItems: page300}
 	var found []dnstypes.ResourceRecordSet
 	for pages := route53.NewListResourceRecordSetsPaginator(o.clients.Route53, in); pages.HasMorePages(); {
@@ -102,86 +101,87 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 }
 
 func convertDNSRecords(o *observation) {
-	o.lackOutside()
+	o.reportNamesOutsideZone()
 	for _, r := range o.records {
 		record := topology.DNSRecord{Name: recordName(r), Type: string(r.Type), Zone: o.scope.Zone, TTL: int(aws.ToInt64(r.TTL)), Ownership: topology.Owned}
 		if r.AliasTarget != nil {
-			record.Alias = o.aliasOf(*r.AliasTarget)
+			record.Alias = o.resolveAlias(*r.AliasTarget)
 		}
 		record.Values = slices.Sorted(slices.Values(recordValues(r)))
-		if o.isOwnRecord(r) {
-			o.add(o.zone.id+"/"+record.Ref().Name, record)
+		if o.isOwnedRecord(r) {
+			o.addResource(o.zone.id+"/"+record.Ref().Name, record)
 		} else if slices.Contains(o.scope.Records, record.Ref()) {
-			o.lack(record.Ref(), condition.Of(condition.RecordTaken, "zone", o.zone.name, "content", content(r)))
+			o.addUnmetPrerequisite(record.Ref(), condition.Of(condition.RecordTaken, "zone", o.zone.name, "content", describeRecordTarget(r)))
 		}
 	}
 }
 
-// lackOutside tells of the names that cannot have a record in the zone.
-func (o *observation) lackOutside() {
+// reportNamesOutsideZone reports each desired record whose name is outside the hosted zone.
+func (o *observation) reportNamesOutsideZone() {
 	zone := topology.HostedZone{Name: o.zone.name}
 	for _, ref := range o.scope.Records {
 		if name, _, _ := strings.Cut(ref.Name, "/"); o.zone.id != "" && !zone.Encloses(name) {
-			o.lack(ref, condition.Of(condition.NameOutsideZone, "zone", o.zone.name))
+			o.addUnmetPrerequisite(ref, condition.Of(condition.NameOutsideZone, "zone", o.zone.name))
 		}
 	}
 }
 
-// isOwnRecord tells whose a record is, as there are no tags to tell: an alias is the
-// cluster's if it leads to a load balancer of the cluster, be it one that is gone, and
-// addresses are its dns-controller's inside the cluster's own name, or if they are of its instances.
-func (o *observation) isOwnRecord(r dnstypes.ResourceRecordSet) bool {
+// isOwnedRecord reports whether a record belongs to the cluster. Records have no tags, so it checks the target. An alias is
+// owned if it points to a load balancer of the cluster, even a deleted one. An address record is owned if it is under the
+// cluster's domain, where dns-controller manages it, or if it has an address of the cluster.
+func (o *observation) isOwnedRecord(r dnstypes.ResourceRecordSet) bool {
 	if r.SetIdentifier != nil {
-		return false // one of several that share the name, as neither kops nor we make them
+		return false // it has a routing policy, which neither kops nor Quorate uses
 	}
 	if r.AliasTarget == nil {
-		return o.inCluster(recordName(r)) || slices.ContainsFunc(r.ResourceRecords, o.isOwnAddress)
+		return o.isInClusterDomain(recordName(r)) || slices.ContainsFunc(r.ResourceRecords, o.isOwnedAddress)
 	}
-	host := hostOf(aws.ToString(r.AliasTarget.DNSName))
-	if o.aliasOf(*r.AliasTarget).Kind != topology.KindGiven {
+	host := normalizeHost(aws.ToString(r.AliasTarget.DNSName))
+	if o.resolveAlias(*r.AliasTarget).Kind != topology.KindGiven {
 		return true
 	}
-	return slices.ContainsFunc(apiAndBastion, func(prefix string) bool {
+	return slices.ContainsFunc(balancerPrefixes, func(prefix string) bool {
 		// AWS puts "internal-" before the names of internal Classic load balancers.
 		return strings.HasPrefix(strings.TrimPrefix(host, "internal-"), topology.LoadBalancerName(prefix, o.scope.Cluster)+"-")
 	})
 }
 
-// isOwnAddress reports whether a record leads to an instance of the cluster, or to where it leads before there is one.
-func (o *observation) isOwnAddress(r dnstypes.ResourceRecord) bool {
+// isOwnedAddress reports whether a record value is the address of one of the cluster's instances, or one of kops's
+// placeholders.
+func (o *observation) isOwnedAddress(r dnstypes.ResourceRecord) bool {
 	address := aws.ToString(r.Value)
 	return address == topology.PlaceholderIPv4 || address == topology.PlaceholderIPv6 ||
-		slices.ContainsFunc(o.described, func(i ec2types.Instance) bool {
+		slices.ContainsFunc(o.ec2Instances, func(i ec2types.Instance) bool {
 			return slices.Contains([]string{aws.ToString(i.PublicIpAddress), aws.ToString(i.PrivateIpAddress), aws.ToString(i.Ipv6Address)}, address)
 		})
 }
 
-// aliasOf is the load balancer that an alias leads to.
-func (o *observation) aliasOf(target dnstypes.AliasTarget) topology.Ref {
-	host := hostOf(aws.ToString(target.DNSName))
+// resolveAlias returns the load balancer that an alias points to, or a given reference to its host name.
+func (o *observation) resolveAlias(target dnstypes.AliasTarget) topology.Ref {
+	host := normalizeHost(aws.ToString(target.DNSName))
 	for _, l := range o.loadBalancers.found {
-		if hostOf(aws.ToString(l.DNSName)) == host {
-			return o.ref(l.LoadBalancerArn)
+		if normalizeHost(aws.ToString(l.DNSName)) == host {
+			return o.refByID(l.LoadBalancerArn)
 		}
 	}
-	for _, l := range o.classics {
-		if hostOf(aws.ToString(l.DNSName)) == host {
-			return o.ref(l.LoadBalancerName)
+	for _, l := range o.classicELBs {
+		if normalizeHost(aws.ToString(l.DNSName)) == host {
+			return o.refByID(l.LoadBalancerName)
 		}
 	}
 	return topology.Given(host)
 }
 
-// hostOf is the one spelling of a load balancer's DNS name: Route 53's console puts
-// "dualstack." before it, and Route 53 a dot behind it.
-func hostOf(name string) string {
+// normalizeHost returns the canonical form of a load balancer's DNS name. It removes the "dualstack." prefix that the Route 53
+// console adds, and the trailing dot.
+func normalizeHost(name string) string {
 	return strings.TrimPrefix(strings.TrimSuffix(strings.ToLower(name), "."), "dualstack.")
 }
 
-// content says in a few words what a record leads to.
-func content(r dnstypes.ResourceRecordSet) string {
+// describeRecordTarget describes what a record points to, for use in a message.
+func describeRecordTarget(r dnstypes.ResourceRecordSet) string {
 	if r.AliasTarget != nil {
-		return "an alias to " + hostOf(aws.ToString(r.AliasTarget.DNSName))
+		return "an alias to " + normalizeHost(aws.ToString(r.AliasTarget.DNSName))
 	}
 	return cmp.Or(strings.Join(recordValues(r), ", "), "no address")
 }

@@ -68,7 +68,7 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 		"none":                             {itsZone, []string{"example.org", "-example.com"}, -1, "no public hosted zone for ha.example.com"},
 		"two":                              {itsZone, []string{"example.com", "example.com"}, -1, "set dnsZone to the ID of the right one"},
 		"by name":                          {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com", "example.com"}, 1, ""},
-		"by name, not there":               {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com"}, -1, "no public hosted zone called example.com"},
+		"by name, not there":               {topology.HostedZone{Name: "example.com"}, []string{"ha.example.com"}, -1, "no public hosted zone for example.com"},
 		"by id, not there":                 {topology.HostedZone{Name: "Z000"}, []string{"example.com"}, -1, "no hosted zone Z000"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,13 +1,13 @@
-// Package actual answers one question: what does AWS have of this cluster?
+// Package actual reads the current state of a cluster from AWS.
 //
-// Start with [Observe]. It returns a [State]: the topology that diff compares with the wanted one, the AWS ids behind
-// it, the instances, and leftovers, which carry the cluster's tags and are no resource that we know. It makes Describe,
-// Get and List calls only; a test holds it to that.
+// Start with [Observe]. It returns a [State]: the topology that package diff compares with the desired one, the AWS IDs of its
+// resources, the instances, and leftovers, which have the cluster's tags but are not part of the topology. The package only
+// makes Describe, Get and List calls, and a test enforces this.
 //
-// kinds.go maps each kind of resource to the calls that find it. Each kind has a file (subnet.go, say). An observation
-// takes at most three rounds of calls, whatever the size of the cluster; the calls of one round run in parallel.
+// kinds.go maps each resource kind to the calls that read it, and each kind has its own file, such as subnet.go. An observation
+// takes at most three rounds of calls, regardless of the size of the cluster. The calls of one round run in parallel.
 //
-// Values are canonical: sorted, masked, without AWS's own tags. So comparing is plain equality. A resource is the
-// cluster's own if it has the pair of tags that kops writes (owns.go). Two resources with one name are an error, never
-// a guess.
+// Values are canonical, so they can be compared for equality: slices are sorted, prefixes are masked and AWS's own tags are
+// removed. A resource belongs to the cluster if it has both of the ownership tags that kops writes (owns.go). Two resources
+// with the same name are an error; the package never guesses which one is in use.
 package actual

@@ -12,26 +12,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type egressOnlyGatewayAnswers struct {
+type egressOnlyGatewayResponses struct {
 	observed bool
 	found    []ec2types.EgressOnlyInternetGateway
 }
 
-// observeEgressOnlyGateways runs if the manifest wants a gateway, for IPv4
-// clusters are not to pay for a call. That of a shared VPC carries no tags of ours, and
-// AWS can filter by nothing else.
+// observeEgressOnlyGateways reads the gateways only if the manifest has one, which saves IPv4 clusters a call. For a shared VPC
+// it lists all gateways, because that gateway lacks the cluster's tags and AWS can only filter by tag.
 func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
 	switch kind := topology.KindEgressOnlyGateway; {
 	case len(o.shared[kind]) > 0:
-		return o.observeEgressOnly(ctx, nil)
-	case len(o.wanted(kind)) > 0:
-		return o.observeEgressOnly(ctx, o.ours())
+		return o.describeEgressOnlyGateways(ctx, nil)
+	case len(o.wantedNames(kind)) > 0:
+		return o.describeEgressOnlyGateways(ctx, o.ownershipFilters())
 	}
 	return nil
 }
 
-// observeRoutedEgressOnlyGateways finds a gateway that is no longer wanted by the
-// routes that still lead to it.
+// observeRoutedEgressOnlyGateways reads the gateways if a route still points to one. This finds a gateway that was removed from
+// the manifest.
 func observeRoutedEgressOnlyGateways(ctx context.Context, o *observation) error {
 	routed := slices.ContainsFunc(o.routeTables, func(t ec2types.RouteTable) bool {
 		return slices.ContainsFunc(t.Routes, func(r ec2types.Route) bool { return r.EgressOnlyInternetGatewayId != nil })
@@ -39,11 +38,11 @@ func observeRoutedEgressOnlyGateways(ctx context.Context, o *observation) error 
 	if o.egressOnly.observed || !routed {
 		return nil
 	}
-	return o.observeEgressOnly(ctx, o.ours())
+	return o.describeEgressOnlyGateways(ctx, o.ownershipFilters())
 }
 
-func (o *observation) observeEgressOnly(ctx context.Context, filters []ec2types.Filter) (err error) {
-	const page255 = 255 // the most that AWS gives here
+func (o *observation) describeEgressOnlyGateways(ctx context.Context, filters []ec2types.Filter) (err error) {
+	const page255 = 255 // the largest page that this call allows
 	pages := ec2.NewDescribeEgressOnlyInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeEgressOnlyInternetGatewaysInput{
 		Filters: filters, MaxResults: aws.Int32(page255),
 	})
@@ -58,9 +57,9 @@ func convertEgressOnlyGateways(o *observation) {
 	for _, g := range o.egressOnly.found {
 		id := aws.ToString(g.EgressOnlyInternetGatewayId)
 		tags := ec2Tags(g.Tags)
-		vpc := attachment(g.Attachments)
-		if who, ok := o.identifyBy(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags}); ok {
-			o.add(id, topology.EgressOnlyGateway{Name: who.name, VPC: o.ref(vpc), Tags: tags, Ownership: who.owner})
+		vpc := attachedVPC(g.Attachments)
+		if ident, ok := o.identifyByKey(vpc, candidate{kind: topology.KindEgressOnlyGateway, id: id, tags: tags}); ok {
+			o.addResource(id, topology.EgressOnlyGateway{Name: ident.name, VPC: o.refByID(vpc), Tags: tags, Ownership: ident.owner})
 		}
 	}
 }

@@ -12,18 +12,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeElasticIPs asks for those that the manifest gives by their public address or their allocation, which is then
-// their name.
+// observeElasticIPs reads the cluster's own Elastic IPs, and the shared ones that the manifest specifies by public IP or
+// allocation ID. A shared address is named the way the manifest specifies it.
 func observeElasticIPs(ctx context.Context, o *observation) (err error) {
-	lookups := [][]ec2types.Filter{o.ours()}
+	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	for _, given := range o.shared[topology.KindElasticIP] {
-		by := "public-ip"
+		filterName := "public-ip"
 		if strings.HasPrefix(given, "eipalloc-") {
-			by = "allocation-id"
+			filterName = "allocation-id"
 		}
-		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(by, given)})
+		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(filterName, given)})
 	}
-	o.elasticIPs, err = union(lookups, func(filters []ec2types.Filter) ([]ec2types.Address, error) {
+	o.elasticIPs, err = describeAll(lookups, func(filters []ec2types.Filter) ([]ec2types.Address, error) {
 		out, err := o.clients.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: filters})
 		if err != nil {
 			return nil, err
@@ -37,8 +37,8 @@ func convertElasticIPs(o *observation) {
 	for _, a := range o.elasticIPs {
 		id := aws.ToString(a.AllocationId)
 		tags := ec2Tags(a.Tags)
-		if who, ok := o.identifyBy(a.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
-			o.add(id, topology.ElasticIP{Name: who.name, Tags: tags, Ownership: who.owner})
+		if ident, ok := o.identifyByKey(a.PublicIp, candidate{kind: topology.KindElasticIP, id: id, tags: tags}); ok {
+			o.addResource(id, topology.ElasticIP{Name: ident.name, Tags: tags, Ownership: ident.owner})
 		}
 	}
 }

@@ -12,16 +12,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type eventRuleAnswers struct {
+type eventRuleResponses struct {
 	found []ebtypes.Rule
-	tags  []topology.Tags // of the rule in the same place
-	// feeding are the names of the rules that send to the cluster's queue.
-	feeding []string
+	tags  []topology.Tags // tags[i] belongs to found[i]
+	// targetingQueue has the names of the rules that send events to the cluster's queue.
+	targetingQueue []string
 }
 
-// observeEventRules finds rules by what kops has their names begin with: EventBridge
-// cannot be searched by tag. Without the queue that they feed there are none, for they
-// are made after it and go before.
+// observeEventRules finds rules by kops's name prefix, because EventBridge cannot filter by tag. It skips the call if the
+// cluster has no queue, because the rules are created after the queue and deleted before it.
 func observeEventRules(ctx context.Context, o *observation) error {
 	if o.queues.url == "" {
 		return nil
@@ -33,14 +32,15 @@ func observeEventRules(ctx context.Context, o *observation) error {
 			return err
 		}
 		o.eventRules.found = append(o.eventRules.found, out.Rules...)
-		if in.NextToken = out.NextToken; in.NextToken == nil {
+		in.NextToken = out.NextToken
+		if in.NextToken == nil {
 			return nil
 		}
 	}
 }
 
-// observeEventRuleParts asks whose the rules are, and what they feed.
-func observeEventRuleParts(ctx context.Context, o *observation) error {
+// observeEventRuleDetails reads the tags and targets of the rules concurrently.
+func observeEventRuleDetails(ctx context.Context, o *observation) error {
 	return awsapi.Together(func() error { return observeEventRuleTags(ctx, o) }, func() error { return observeEventRuleTargets(ctx, o) })
 }
 
@@ -50,13 +50,13 @@ func observeEventRuleTags(ctx context.Context, o *observation) (err error) {
 		if err != nil {
 			return nil, err
 		}
-		return tagsFrom(out.Tags, func(t ebtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
+		return convertTags(out.Tags, func(t ebtypes.Tag) (*string, *string) { return t.Key, t.Value }), nil
 	}))
 	return err
 }
 
-// observeEventRuleTargets asks one question for all rules, from the queue's side: to ask
-// each rule for its targets takes a call per rule, and says no more of what is wanted.
+// observeEventRuleTargets lists the rules that target the cluster's queue. That is all a plan needs, and it avoids one call per
+// rule.
 func observeEventRuleTargets(ctx context.Context, o *observation) error {
 	if o.queueARN() == "" || len(o.eventRules.found) == 0 {
 		return nil
@@ -67,31 +67,31 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 		if err != nil {
 			return err
 		}
-		o.eventRules.feeding = append(o.eventRules.feeding, out.RuleNames...)
-		if in.NextToken = out.NextToken; in.NextToken == nil {
+		o.eventRules.targetingQueue = append(o.eventRules.targetingQueue, out.RuleNames...)
+		in.NextToken = out.NextToken
+		if in.NextToken == nil {
 			return nil
 		}
 	}
 }
 
-// convertEventRules skips rules of others, whose clusters' names may begin like
-// this one's.
+// convertEventRules skips rules without the cluster's tags, because another cluster's name may start with the same prefix.
 func convertEventRules(o *observation) {
 	for i, r := range o.eventRules.found {
 		name := aws.ToString(r.Name)
 		tags := o.eventRules.tags[i]
-		if !o.owns(tags) {
+		if !o.hasOwnershipTags(tags) {
 			continue
 		}
 		pattern, err := topology.CanonicalPattern(aws.ToString(r.EventPattern))
-		o.unreadable("event rule "+name, err)
+		o.recordParseError("event rule "+name, err)
 		rule := topology.EventRule{
 			Name: name, Pattern: pattern, Enabled: r.State != ebtypes.RuleStateDisabled, Tags: tags, Ownership: topology.Owned,
 		}
-		if slices.Contains(o.eventRules.feeding, name) {
+		if slices.Contains(o.eventRules.targetingQueue, name) {
 			arn := o.queueARN()
-			rule.Target = o.ref(&arn)
+			rule.Target = o.refByID(&arn)
 		}
-		o.add(aws.ToString(r.Arn), rule)
+		o.addResource(aws.ToString(r.Arn), rule)
 	}
 }

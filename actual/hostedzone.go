@@ -15,17 +15,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type hostedZoneAnswers struct {
-	// id and name are those of the cluster's zone; empty if it keeps no records, or
-	// if there is no such zone.
+type hostedZoneResponses struct {
+	// id and name identify the cluster's zone. They are empty if the cluster has no DNS records or no zone matches.
 	id, name string
-	// lack says why there is no such zone.
-	lack condition.Condition
-	// networks see the zone if it is private.
-	networks []dnstypes.VPC
+	// problem is the reason why no zone matches.
+	problem condition.Condition
+	// vpcs are the VPCs that a private zone is associated with.
+	vpcs []dnstypes.VPC
 }
 
-// observeHostedZone finds the zone that the cluster's records are in, if it has any.
+// observeHostedZone finds the hosted zone that the manifest selects, if any.
 func observeHostedZone(ctx context.Context, o *observation) error {
 	wanted := o.scope.Zone
 	if wanted.IsZero() {
@@ -36,90 +35,93 @@ func observeHostedZone(ctx context.Context, o *observation) error {
 	}
 	names := []string{wanted.Name}
 	if wanted.Enclosing {
-		names = enclosing(wanted.Name)
+		names = enclosingDomains(wanted.Name)
 	}
-	zones, err := o.zonesNamed(ctx, names)
+	zones, err := o.listZonesByName(ctx, names)
 	if err != nil {
 		return err
 	}
-	o.zone.choose(wanted, names, zones)
+	o.zone.selectZone(wanted, names, zones)
 	return nil
 }
 
 func (o *observation) observeZoneByID(ctx context.Context, id string) error {
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &id})
 	if awsapi.NotFound(err) {
-		o.zone.lack = condition.Of(condition.HostedZoneUnknown, "id", id)
+		o.zone.problem = condition.Of(condition.ReferenceNotFound, "kind", "hosted zone", "id", id, "where", "this account", "field", "dnsZone")
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if isPrivate(*out.HostedZone) != o.scope.Zone.Private {
-		o.zone.lack = condition.Of(condition.HostedZoneVisibility, "id", id, "kind", visibility(o.scope.Zone))
+		o.zone.problem = condition.Of(condition.HostedZoneVisibility, "id", id, "kind", zoneVisibility(o.scope.Zone))
 		return nil
 	}
-	o.zone.take(*out.HostedZone)
-	o.zone.networks = out.VPCs
+	o.zone.setZone(*out.HostedZone)
+	o.zone.vpcs = out.VPCs
 	return nil
 }
 
-// enclosing lists the names of the zones that a name may be in, in Route 53's order.
-func enclosing(name string) []string {
-	if _, parent, below := strings.Cut(name, "."); below {
-		return append(enclosing(parent), name)
+// enclosingDomains returns name and all of its parent domains, shortest first, which is Route 53's sort order.
+func enclosingDomains(name string) []string {
+	if _, parent, hasParent := strings.Cut(name, "."); hasParent {
+		return append(enclosingDomains(parent), name)
 	}
 	return []string{name}
 }
 
-// zonesNamed lists all zones of some names, which stand in Route 53's order, and some
-// more. As a page holds a hundred zones, it is mostly one call.
-func (o *observation) zonesNamed(ctx context.Context, names []string) ([]dnstypes.HostedZone, error) {
+// listZonesByName returns all zones with the given names, along with the other zones on the same pages. names must be in Route
+// 53's sort order. A page has 100 zones, so this usually takes one call.
+func (o *observation) listZonesByName(ctx context.Context, names []string) ([]dnstypes.HostedZone, error) {
 	var found []dnstypes.HostedZone
-	listed := "" // all zones before it are in found
+	listedUpTo := "" // all zones that sort before this are in found
 	for _, name := range names {
 		in := &route53.ListHostedZonesByNameInput{DNSName: aws.String(name), MaxItems: page100}
-		for listed <= awsapi.DNSOrder(name) {
+		for listedUpTo <= awsapi.DNSOrder(name) {
 			out, err := o.clients.Route53.ListHostedZonesByName(ctx, in)
 			if err != nil {
 				return nil, err
 			}
 			found = append(found, out.HostedZones...)
 			if !out.IsTruncated {
-				return distinct(found, zoneKey), nil
+				return uniqueByID(found, zoneKey), nil
 			}
-			listed = awsapi.DNSOrder(aws.ToString(out.NextDNSName))
+			listedUpTo = awsapi.DNSOrder(aws.ToString(out.NextDNSName))
 			in.DNSName = out.NextDNSName
 			in.HostedZoneId = out.NextHostedZoneId
 		}
 	}
-	return distinct(found, zoneKey), nil
+	return uniqueByID(found, zoneKey), nil
 }
 
 func zoneKey(z dnstypes.HostedZone) *string { return z.Id }
 
-// choose takes the zone with the longest of the names. Of two, none is taken.
-func (a *hostedZoneAnswers) choose(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {
-	fit := slices.DeleteFunc(zones, func(z dnstypes.HostedZone) bool {
+// selectZone selects the zone that has the wanted visibility and the longest of the names. If there is no such zone, or more
+// than one, it records a problem instead.
+func (a *hostedZoneResponses) selectZone(wanted topology.HostedZone, names []string, zones []dnstypes.HostedZone) {
+	matches := slices.DeleteFunc(zones, func(z dnstypes.HostedZone) bool {
 		return isPrivate(z) != wanted.Private || !slices.Contains(names, zoneName(z))
 	})
-	slices.SortFunc(fit, func(x, y dnstypes.HostedZone) int {
+	slices.SortFunc(matches, func(x, y dnstypes.HostedZone) int {
 		return cmp.Or(cmp.Compare(len(zoneName(y)), len(zoneName(x))), cmp.Compare(zoneIDOf(x), zoneIDOf(y)))
 	})
-	kind := visibility(wanted)
+	kind := zoneVisibility(wanted)
 	switch {
-	case len(fit) == 0 && wanted.Enclosing:
-		a.lack = condition.Of(condition.NoHostedZoneFits, "kind", kind, "name", wanted.Name)
-	case len(fit) == 0:
-		a.lack = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
-	case len(fit) > 1 && zoneName(fit[0]) == zoneName(fit[1]):
-		a.lack = condition.Of(condition.HostedZoneAmbiguous, "one", zoneIDOf(fit[0]), "other", zoneIDOf(fit[1]), "kind", kind, "name", zoneName(fit[0]))
+	case len(matches) == 0:
+		a.problem = condition.Of(condition.HostedZoneMissing, "kind", kind, "name", wanted.Name)
+	case len(matches) > 1 && zoneName(matches[0]) == zoneName(matches[1]):
+		a.problem = condition.Of(condition.HostedZoneAmbiguous,
+			"one", zoneIDOf(matches[0]), "other", zoneIDOf(matches[1]), "kind", kind, "name", zoneName(matches[0]))
 	default:
-		a.take(fit[0])
+		a.setZone(matches[0])
 	}
 }
 
-func (a *hostedZoneAnswers) take(z dnstypes.HostedZone) { a.id, a.name = zoneIDOf(z), zoneName(z) }
+func (a *hostedZoneResponses) setZone(z dnstypes.HostedZone) {
+	a.id = zoneIDOf(z)
+	a.name = zoneName(z)
+}
 
 func zoneName(z dnstypes.HostedZone) string { return strings.TrimSuffix(aws.ToString(z.Name), ".") }
 
@@ -129,7 +131,7 @@ func zoneIDOf(z dnstypes.HostedZone) string {
 
 func isPrivate(z dnstypes.HostedZone) bool { return z.Config != nil && z.Config.PrivateZone }
 
-func visibility(z topology.HostedZone) string {
+func zoneVisibility(z topology.HostedZone) string {
 	if z.Private {
 		return "private"
 	}
@@ -138,8 +140,8 @@ func visibility(z topology.HostedZone) string {
 
 func convertHostedZone(o *observation) {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
-	if o.zone.lack.Code != "" {
-		o.lack(ref, o.zone.lack)
+	if o.zone.problem.Code != "" {
+		o.addUnmetPrerequisite(ref, o.zone.problem)
 	}
 	if o.zone.id != "" {
 		o.bindings[ref] = o.zone.id

@@ -15,19 +15,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type iamRoleAnswers struct {
+type iamRoleResponses struct {
 	found    []iamtypes.Role
 	policies []inlinePolicy
 	managed  map[string][]string // ARNs by role name
 }
 
-// inlinePolicy is a policy of a role, with its document as IAM writes it.
+// inlinePolicy is an inline policy of a role. document is still URL-encoded, as IAM returns it.
 type inlinePolicy struct{ role, name, document string }
 
-// roleNames are the names of the wanted roles, and those that kops gives to the roles
-// of instances. IAM cannot be searched by tag.
+// roleNames returns the names of the desired roles and of kops's standard instance roles. Roles are read by name, because IAM
+// cannot filter by tag.
 func (o *observation) roleNames() []string {
-	names := o.wanted(topology.KindIAMRole)
+	names := o.wantedNames(topology.KindIAMRole)
 	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
 		names = append(names, topology.IAMName(prefix+"."+o.scope.Cluster))
 	}
@@ -36,48 +36,49 @@ func (o *observation) roleNames() []string {
 }
 
 func observeIAMRoles(ctx context.Context, o *observation) (err error) {
-	o.roles.found, err = existing(ctx, o.roleNames(), o.role)
+	o.roles.found, err = fetchExisting(ctx, o.roleNames(), o.getRole)
 	return err
 }
 
-// observePolicyNames asks which policies the cluster's own roles have.
+// observePolicyNames lists the inline and attached policies of the cluster's roles.
 func observePolicyNames(ctx context.Context, o *observation) error {
-	type question struct {
+	type request struct {
 		role string
-		ask  func(ctx context.Context, role string) ([]string, error)
+		list func(ctx context.Context, role string) ([]string, error)
 	}
-	var questions []question
-	for _, role := range o.ownRoles() {
-		questions = append(questions, question{role, o.inlineNames}, question{role, o.managedARNs})
+	var requests []request // two per role: inline policies, then attached policies
+	for _, role := range o.clusterRoleNames() {
+		requests = append(requests, request{role, o.listInlinePolicyNames}, request{role, o.listAttachedPolicyARNs})
 	}
-	answers, err := awsapi.Each(ctx, questions, func(ctx context.Context, q question) ([]string, error) { return q.ask(ctx, q.role) })
+	responses, err := awsapi.Each(ctx, requests, func(ctx context.Context, r request) ([]string, error) { return r.list(ctx, r.role) })
 	o.roles.managed = map[string][]string{}
-	for i := 0; i < len(questions); i += 2 {
-		role := questions[i].role
-		for _, policy := range answers[i] {
+	for i := 0; i < len(requests); i += 2 {
+		role := requests[i].role
+		for _, policy := range responses[i] {
 			o.roles.policies = append(o.roles.policies, inlinePolicy{role: role, name: policy})
 		}
-		o.roles.managed[role] = answers[i+1]
+		o.roles.managed[role] = responses[i+1]
 	}
 	return err
 }
 
-func (o *observation) ownRoles() []string {
+// clusterRoleNames returns the names of the observed roles that the cluster owns, or that it uses but does not manage.
+func (o *observation) clusterRoleNames() []string {
 	var names []string
 	for _, r := range o.roles.found {
-		if o.owns(iamTags(r.Tags)) || o.belongsToOthers(topology.KindIAMRole, aws.ToString(r.RoleName)) {
+		if o.hasOwnershipTags(iamTags(r.Tags)) || o.isExternallyManaged(topology.KindIAMRole, aws.ToString(r.RoleName)) {
 			names = append(names, aws.ToString(r.RoleName))
 		}
 	}
 	return names
 }
 
-func (o *observation) inlineNames(ctx context.Context, role string) ([]string, error) {
+func (o *observation) listInlinePolicyNames(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListRolePoliciesPaginator(o.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &role, MaxItems: page1000})
 	return awsapi.All(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 }
 
-func (o *observation) managedARNs(ctx context.Context, role string) ([]string, error) {
+func (o *observation) listAttachedPolicyARNs(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListAttachedRolePoliciesPaginator(o.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &role, MaxItems: page1000})
 	return awsapi.All(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []string {
 		return awsapi.Texts(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
@@ -97,16 +98,16 @@ func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
 
 func convertIAMRoles(o *observation) {
 	if o.isUnreadable(topology.KindIAMRole) {
-		for _, name := range o.wanted(topology.KindIAMRole) {
-			o.add(name, topology.IAMRole{Name: name, Ownership: topology.Shared})
+		for _, name := range o.wantedNames(topology.KindIAMRole) {
+			o.addResource(name, topology.IAMRole{Name: name, Ownership: topology.Shared})
 		}
 		return
 	}
 	for _, r := range o.roles.found {
 		name := aws.ToString(r.RoleName)
 		tags := iamTags(r.Tags)
-		if !o.owns(tags) && !o.belongsToOthers(topology.KindIAMRole, name) {
-			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, foreignName)
+		if !o.hasOwnershipTags(tags) && !o.isExternallyManaged(topology.KindIAMRole, name) {
+			o.addLeftover(candidate{topology.KindIAMRole, name, tags, aws.ToTime(r.CreateDate)}, reasonUntagged)
 			continue
 		}
 		o.addRole(r)
@@ -115,47 +116,47 @@ func convertIAMRoles(o *observation) {
 
 func (o *observation) addRole(r iamtypes.Role) {
 	name := aws.ToString(r.RoleName)
-	trust, provider, err := o.trust(r)
-	o.unreadable("the trust policy of "+name, err)
+	trust, provider, err := o.trustPolicy(r)
+	o.recordParseError("the trust policy of "+name, err)
 	role := topology.IAMRole{
 		Name: name, TrustPolicy: trust, Provider: provider, InlinePolicies: o.inlinePolicies(name), ManagedPolicies: slices.Sorted(slices.Values(o.roles.managed[name])),
 		Tags: iamTags(r.Tags), Ownership: topology.Owned,
 	}
-	if !o.owns(role.Tags) {
+	if !o.hasOwnershipTags(role.Tags) {
 		role.Ownership = topology.Shared
 	}
 	if r.PermissionsBoundary != nil {
 		role.PermissionsBoundary = aws.ToString(r.PermissionsBoundary.PermissionsBoundaryArn)
 	}
-	o.add(name, role)
+	o.addResource(name, role)
 }
 
-// trust is who may assume a role. A provider of the cluster's own stands in it as its
-// reference.
-func (o *observation) trust(r iamtypes.Role) (policy string, provider topology.Ref, err error) {
-	policy, err = policyDocument(aws.ToString(r.AssumeRolePolicyDocument))
+// trustPolicy returns a role's canonical trust policy. If the policy trusts an OIDC provider of the cluster, the provider's ARN
+// is replaced by its reference, which is also returned.
+func (o *observation) trustPolicy(r iamtypes.Role) (policy string, provider topology.Ref, err error) {
+	policy, err = decodePolicy(aws.ToString(r.AssumeRolePolicyDocument))
 	for _, p := range o.oidcProviders.found {
-		ref, ours := o.refs[p.arn]
-		if arn := strconv.Quote(p.arn); ours && strings.Contains(policy, arn) {
+		ref, inTopology := o.refs[p.arn]
+		if arn := strconv.Quote(p.arn); inTopology && strings.Contains(policy, arn) {
 			return strings.ReplaceAll(policy, arn, strconv.Quote(ref.String())), ref, err
 		}
 	}
 	return policy, topology.Ref{}, err
 }
 
-// foreignName is why something with a name of ours, which is all that IAM lets us search
-// for, is left alone.
-const foreignName = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
+// reasonUntagged is the leftover reason for a resource that was found by its kops name but lacks the cluster's tags.
+const reasonUntagged = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
 
+// inlinePolicies returns the inline policies of a role in canonical form, sorted by name.
 func (o *observation) inlinePolicies(role string) []topology.InlinePolicy {
 	var policies []topology.InlinePolicy
 	for _, p := range o.roles.policies {
 		if p.role != role {
 			continue
 		}
-		document, err := policyDocument(p.document)
-		o.unreadable("policy "+p.name+" of "+role, err)
-		if p.name == role && o.zone.id != "" { // the one that kops writes; others are written by hand
+		document, err := decodePolicy(p.document)
+		o.recordParseError("policy "+p.name+" of "+role, err)
+		if p.name == role && o.zone.id != "" { // kops names its policy after the role; users write the others
 			document = topology.WithoutZone(document, o.zone.id)
 		}
 		policies = append(policies, topology.InlinePolicy{Name: p.name, Document: document})
@@ -164,9 +165,9 @@ func (o *observation) inlinePolicies(role string) []topology.InlinePolicy {
 	return policies
 }
 
-// policyDocument reads a policy as IAM answers it: URL-encoded by RFC 3986, in which a
-// plus sign is a plus sign.
-func policyDocument(encoded string) (string, error) {
+// decodePolicy converts a policy document from IAM to canonical form. IAM URL-encodes documents according to RFC 3986, so a
+// plus sign must not be decoded as a space.
+func decodePolicy(encoded string) (string, error) {
 	text, err := url.PathUnescape(encoded)
 	if err != nil {
 		return "", err

@@ -16,14 +16,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type imageAnswers struct {
-	// byName is the AMI that each image name of the manifest stands for.
+type imageResponses struct {
+	// byName maps each image name in the manifest to its AMI.
 	byName map[string]ec2types.Image
-	// strays are AMIs that launch templates mention and the manifest does not.
-	strays []ec2types.Image
+	// templateOnly has the AMIs that launch templates use but the manifest does not.
+	templateOnly []ec2types.Image
 }
 
-// imageOwners are the accounts behind the aliases that kops accepts as owners.
+// imageOwners maps the owner aliases that kops accepts to AWS account IDs.
 var imageOwners = map[string]string{
 	"amazon":     "137112412989",
 	"amazon.com": "137112412989",
@@ -35,8 +35,9 @@ var imageOwners = map[string]string{
 	"ubuntu":     "099720109477",
 }
 
-// imageQuestion is the call that finds the image of one name.
-func imageQuestion(name string) ec2.DescribeImagesInput {
+// describeImagesInput builds the request for an image given as an AMI ID, OWNER/NAME, or the NAME of one of the account's
+// images.
+func describeImagesInput(name string) ec2.DescribeImagesInput {
 	if strings.HasPrefix(name, "ami-") {
 		return ec2.DescribeImagesInput{ImageIds: []string{name}}
 	}
@@ -51,50 +52,54 @@ func imageQuestion(name string) ec2.DescribeImagesInput {
 	return ec2.DescribeImagesInput{Owners: []string{owner}, Filters: []ec2types.Filter{awsapi.Filter("name", image)}}
 }
 
-// parameterPrefix begins the name of an image whose id a parameter of Systems Manager has, as kops writes it.
+// parameterPrefix is kops's prefix for an image name that refers to a Systems Manager parameter with the AMI ID.
 const parameterPrefix = "ssm:"
 
-// image asks for the image of one name or AMI id.
-func (o *observation) image(ctx context.Context, name string) (*ec2types.Image, error) {
+// resolveImage returns the newest image that matches an image name or AMI ID from the manifest, or nil if there is none.
+func (o *observation) resolveImage(ctx context.Context, name string) (*ec2types.Image, error) {
 	id := name
-	if parameter, named := strings.CutPrefix(name, parameterPrefix); named {
+	if parameter, isParameter := strings.CutPrefix(name, parameterPrefix); isParameter {
 		out, err := o.clients.SSM.GetParameter(ctx, &ssm.GetParameterInput{Name: &parameter})
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		id = aws.ToString(out.Parameter.Value)
 	}
-	question := imageQuestion(id)
-	images, err := awsapi.Images(ctx, o.clients.EC2, &question)
+	input := describeImagesInput(id)
+	images, err := awsapi.Images(ctx, o.clients.EC2, &input)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return newest(images), nil
+	return newestImage(images), nil
 }
 
-// An AMI is what AWS says of one image id.
+// An AMI describes the image with one AMI ID.
 type AMI struct {
 	// Exists is false for an image that is deregistered, disabled, or no longer shared with the account.
 	Exists bool
-	// Name is the one that its owner gave it.
+	// Name is the AMI's name in EC2.
 	Name string
-	// Image is how the topology writes the AMI where the launch template's own entry of [Scope.Spelled] means another.
+	// Image is the name that the topology uses for this AMI in a launch template whose entry in [Scope.Spelled] resolves to a
+	// different AMI.
 	Image string
 }
 
-func (o *observation) amis() map[string]AMI {
-	ids := append(o.templateImages(), slices.DeleteFunc(slices.Clone(o.scope.Images), func(name string) bool { return !strings.HasPrefix(name, "ami-") })...)
+// collectAMIs describes every AMI that a launch template or the manifest refers to, by ID.
+func (o *observation) collectAMIs() map[string]AMI {
+	manifestIDs := slices.DeleteFunc(slices.Clone(o.scope.Images), func(name string) bool { return !strings.HasPrefix(name, "ami-") })
+	ids := append(o.templateImageIDs(), manifestIDs...)
 	for _, image := range o.images.byName {
 		ids = append(ids, aws.ToString(image.ImageId))
 	}
 	amis := map[string]AMI{}
 	for _, id := range ids {
-		image := o.images.withID(id)
+		image := o.images.findByID(id)
 		amis[id] = AMI{Exists: image.ImageId != nil, Name: aws.ToString(image.Name), Image: o.imageName("", id)}
 	}
 	return amis
 }
 
+// templateAMIs returns the sorted AMI IDs of the observed versions of each launch template.
 func (o *observation) templateAMIs() map[topology.Ref][]string {
 	amis := map[topology.Ref][]string{}
 	for version, v := range o.launchTemplates.versions {
@@ -108,9 +113,9 @@ func (o *observation) templateAMIs() map[topology.Ref][]string {
 
 func observeImages(ctx context.Context, o *observation) error {
 	names := slices.Compact(slices.Sorted(slices.Values(o.scope.Images)))
-	answers, err := awsapi.Each(ctx, names, awsapi.IfThere(o.image))
+	responses, err := awsapi.Each(ctx, names, awsapi.IfThere(o.resolveImage))
 	o.images.byName = map[string]ec2types.Image{}
-	for i, image := range answers {
+	for i, image := range responses {
 		if image != nil {
 			o.images.byName[names[i]] = *image
 		}
@@ -118,9 +123,9 @@ func observeImages(ctx context.Context, o *observation) error {
 	return err
 }
 
-// newest is the image that kops picks: the one made last. AWS writes the dates so that
-// they sort as text.
-func newest(images []ec2types.Image) *ec2types.Image {
+// newestImage returns the most recently created image, which is the one that kops picks, or nil if there is none. AWS's
+// creation dates sort as strings.
+func newestImage(images []ec2types.Image) *ec2types.Image {
 	if len(images) == 0 {
 		return nil
 	}
@@ -130,7 +135,7 @@ func newest(images []ec2types.Image) *ec2types.Image {
 	return &latest
 }
 
-// rootSize is zero if the image does not tell.
+// rootSize returns the size of an image's root volume in GiB, or zero if the image does not specify it.
 func rootSize(image ec2types.Image) int {
 	for _, d := range image.BlockDeviceMappings {
 		if d.Ebs != nil && aws.ToString(d.DeviceName) == aws.ToString(image.RootDeviceName) {
@@ -140,19 +145,19 @@ func rootSize(image ec2types.Image) int {
 	return 0
 }
 
-// observeStrayImages asks for the images of templates that the manifest no longer names,
-// because only the image knows which of the disks is the root device.
-func observeStrayImages(ctx context.Context, o *observation) (err error) {
-	ids := slices.DeleteFunc(o.templateImages(), func(id string) bool { return o.images.withID(id).ImageId != nil })
-	o.images.strays, err = existing(ctx, ids, o.image)
+// observeTemplateOnlyImages reads the images that launch templates use but the manifest no longer does. They are needed because
+// only the image says which block device is the root device.
+func observeTemplateOnlyImages(ctx context.Context, o *observation) (err error) {
+	ids := slices.DeleteFunc(o.templateImageIDs(), func(id string) bool { return o.images.findByID(id).ImageId != nil })
+	o.images.templateOnly, err = fetchExisting(ctx, ids, o.resolveImage)
 	return err
 }
 
-// known are the images by the names that a plan may have for them: those of the manifest, and the ids of others,
-// for a group whose manifest names none keeps the image that it has.
-func (a imageAnswers) known() map[string]ec2types.Image {
+// allByName returns the manifest's images by name, and all other observed images by AMI ID. A plan can refer to the latter,
+// because a group without an image in its manifest keeps its current one.
+func (a imageResponses) allByName() map[string]ec2types.Image {
 	known := map[string]ec2types.Image{}
-	for _, image := range a.strays {
+	for _, image := range a.templateOnly {
 		known[aws.ToString(image.ImageId)] = image
 	}
 	maps.Copy(known, a.byName)
@@ -160,18 +165,18 @@ func (a imageAnswers) known() map[string]ec2types.Image {
 }
 
 func convertImages(o *observation) {
-	for name, image := range o.images.known() {
+	for name, image := range o.images.allByName() {
 		o.bindings[topology.Ref{Kind: topology.KindImage, Name: name}] = aws.ToString(image.ImageId)
 		o.bindings[topology.Ref{Kind: topology.KindRootDevice, Name: name}] = aws.ToString(image.RootDeviceName)
 	}
 }
 
-// imageName writes the AMI id of a launch template as the manifest does, if the manifest means that AMI. Two
-// groups may mean one by different names.
+// imageName returns the manifest's name for an AMI ID, or the ID itself if no name resolves to it. Two groups may use different
+// names for the same AMI, so the name of the given launch template is tried first.
 func (o *observation) imageName(template, ami string) string {
 	names := slices.Sorted(maps.Keys(o.images.byName))
-	if own, named := o.scope.Spelled[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; named {
-		names = append([]string{own}, names...)
+	if preferred, ok := o.scope.Spelled[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; ok {
+		names = append([]string{preferred}, names...)
 	}
 	for _, name := range names {
 		if image, known := o.images.byName[name]; known && aws.ToString(image.ImageId) == ami {
@@ -181,9 +186,9 @@ func (o *observation) imageName(template, ami string) string {
 	return ami
 }
 
-// withID is the known image of an AMI id; zero if the AMI is gone, or was not asked for yet.
-func (a imageAnswers) withID(ami string) ec2types.Image {
-	for _, image := range a.known() {
+// findByID returns the observed image with an AMI ID. It returns zero if the AMI no longer exists or has not been read yet.
+func (a imageResponses) findByID(ami string) ec2types.Image {
+	for _, image := range a.allByName() {
 		if aws.ToString(image.ImageId) == ami {
 			return image
 		}

@@ -17,42 +17,41 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeInstances leaves out terminated instances, which AWS shows for another hour.
+// observeInstances reads the cluster's instances, except terminated ones, which AWS keeps listing for about an hour.
 func observeInstances(ctx context.Context, o *observation) (err error) {
 	alive := awsapi.Filter("instance-state-name", "pending", "running", "shutting-down", "stopping", "stopped")
-	o.described, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ours(), alive), MaxResults: page1000})
+	o.ec2Instances, err = awsapi.Instances(ctx, o.clients.EC2, &ec2.DescribeInstancesInput{Filters: append(o.ownershipFilters(), alive), MaxResults: page1000})
 	return err
 }
 
-// membership is an instance as its Auto Scaling group sees it.
+// A membership is an Auto Scaling group's record of one of its instances.
 type membership struct {
 	group string
 	asgtypes.Instance
 }
 
-// memberships are of the instances in service, and of those that wait in warm pools where
-// it is known which do.
-func (o *observation) memberships(waiting map[string][]asgtypes.Instance) map[string]membership {
+// membershipsByInstance returns the group membership of each instance, by instance ID. warmPools has the warm pool instances by
+// group name, and is nil if they have not been read yet.
+func (o *observation) membershipsByInstance(warmPools map[string][]asgtypes.Instance) map[string]membership {
 	byInstance := map[string]membership{}
 	for _, g := range o.groups.found {
 		name := aws.ToString(g.AutoScalingGroupName)
-		for _, i := range slices.Concat(g.Instances, waiting[name]) {
+		for _, i := range slices.Concat(g.Instances, warmPools[name]) {
 			byInstance[aws.ToString(i.InstanceId)] = membership{name, i}
 		}
 	}
 	return byInstance
 }
 
-// Tags that EC2 puts on what a launch template made; they stay when an instance leaves
-// its group.
+// Tags that EC2 sets on instances launched from a launch template. They remain when an instance leaves its group.
 const (
 	tagTemplateID      = "aws:ec2launchtemplate:id"
 	tagTemplateVersion = "aws:ec2launchtemplate:version"
 )
 
-// madeFrom is the template version that an instance was made from. The instance knows
-// best, the group's word is for instances that do not say.
-func (o *observation) madeFrom(i ec2types.Instance, m membership) templateVersion {
+// launchedFrom returns the launch template version of an instance. It prefers the instance's tags, and falls back to the
+// group's record.
+func (o *observation) launchedFrom(i ec2types.Instance, m membership) templateVersion {
 	id := awsapi.TagOf(i.Tags, tagTemplateID)
 	version := awsapi.TagOf(i.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
@@ -61,34 +60,36 @@ func (o *observation) madeFrom(i ec2types.Instance, m membership) templateVersio
 	if m.LaunchTemplate == nil {
 		return templateVersion{}
 	}
-	return o.resolve(aws.ToString(m.LaunchTemplate.LaunchTemplateId), aws.ToString(m.LaunchTemplate.Version))
+	return o.resolveVersion(aws.ToString(m.LaunchTemplate.LaunchTemplateId), aws.ToString(m.LaunchTemplate.Version))
 }
 
 func convertInstances(o *observation) {
-	members := o.memberships(o.groups.warm)
-	for _, i := range o.described {
+	members := o.membershipsByInstance(o.groups.warmInstances)
+	for _, i := range o.ec2Instances {
 		tags := ec2Tags(i.Tags)
-		if !o.owns(tags) {
+		if !o.hasOwnershipTags(tags) {
 			continue
 		}
 		member := members[aws.ToString(i.InstanceId)]
-		version := o.madeFrom(i, member)
+		version := o.launchedFrom(i, member)
 		instance := topology.Instance{
 			ID:           aws.ToString(i.InstanceId),
 			Role:         topology.RoleOf(tags),
 			NodePool:     tags[topology.TagNodePool],
-			Subnet:       o.ref(i.SubnetId),
+			Subnet:       o.refByID(i.SubnetId),
 			InstanceType: string(i.InstanceType),
 			Template:     o.launchTemplates.digests[version],
 			Lifecycle:    string(member.LifecycleState),
 			Healthy:      strings.EqualFold(aws.ToString(member.HealthStatus), "Healthy"),
 			Launched:     aws.ToTime(i.LaunchTime),
-			MountedGiB:   mountedSizes(tags),
+			MountedGiB:   parseMountedSizes(tags),
 		}
-		if group := (topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}); o.resources[group] != nil {
+		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: member.group}
+		detachedFrom := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}
+		if o.resources[group] != nil {
 			instance.Group = group
-		} else if left := (topology.Ref{Kind: topology.KindAutoScalingGroup, Name: tags[topology.TagDetachedFrom]}); o.resources[left] != nil {
-			instance.Detached = left
+		} else if o.resources[detachedFrom] != nil {
+			instance.Detached = detachedFrom
 		}
 		if i.State != nil {
 			instance.State = string(i.State.Name)
@@ -96,15 +97,15 @@ func convertInstances(o *observation) {
 		if i.Placement != nil {
 			instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 		}
-		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter]) // none, or no reliable source
-		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress)) // none yet while pending
+		instance.ReadyAfter, _ = time.ParseDuration(tags[topology.TagReadyAfter]) // zero if the tag is missing or invalid
+		instance.PrivateIP, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress)) // a pending instance may have no address yet
 		o.instances = append(o.instances, instance)
 	}
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// mountedSizes reads [topology.TagMountedSize].
-func mountedSizes(tags topology.Tags) (sizes map[string]int) {
+// parseMountedSizes returns the sizes in the [topology.TagMountedSize] tags by ETCD/MEMBER, or nil if there are none.
+func parseMountedSizes(tags topology.Tags) (sizes map[string]int) {
 	for key, value := range tags {
 		member, found := strings.CutPrefix(key, topology.TagMountedSize)
 		if size, err := strconv.Atoi(value); found && err == nil {

@@ -11,56 +11,56 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeInstanceProfiles asks for the profiles that are wanted or given.
+// observeInstanceProfiles reads the desired and the shared instance profiles.
 func observeInstanceProfiles(ctx context.Context, o *observation) error {
-	return o.askForProfiles(ctx, slices.Concat(o.wanted(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile]))
+	return o.readProfiles(ctx, slices.Concat(o.wantedNames(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile]))
 }
 
-// observeProfilesOfRoles asks for those named like a role that was found: a profile of ours
-// never outlives its role, which AWS keeps as long as a profile holds it.
+// observeProfilesOfRoles reads the remaining profiles that are named after an observed instance role. This finds every profile
+// of the cluster, because AWS does not delete a role while a profile contains it.
 func observeProfilesOfRoles(ctx context.Context, o *observation) error {
-	asked := slices.Concat(o.wanted(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile])
+	alreadyRead := slices.Concat(o.wantedNames(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile])
 	var names []string
 	for _, r := range o.roles.found {
-		if name := aws.ToString(r.RoleName); !accountRole(name, o.scope.Cluster) && !slices.Contains(asked, name) {
+		if name := aws.ToString(r.RoleName); !isServiceAccountRole(name, o.scope.Cluster) && !slices.Contains(alreadyRead, name) {
 			names = append(names, name)
 		}
 	}
-	return o.askForProfiles(ctx, names)
+	return o.readProfiles(ctx, names)
 }
 
-func (o *observation) askForProfiles(ctx context.Context, names []string) error {
-	profiles, err := existing(ctx, names, func(ctx context.Context, name string) (*iamtypes.InstanceProfile, error) {
+func (o *observation) readProfiles(ctx context.Context, names []string) error {
+	profiles, err := fetchExisting(ctx, names, func(ctx context.Context, name string) (*iamtypes.InstanceProfile, error) {
 		out, err := o.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &name})
 		if err != nil {
 			return nil, err
 		}
 		return out.InstanceProfile, nil
 	})
-	o.profiles = distinct(append(o.profiles, profiles...), func(p iamtypes.InstanceProfile) *string { return p.InstanceProfileName })
+	o.profiles = uniqueByID(append(o.profiles, profiles...), func(p iamtypes.InstanceProfile) *string { return p.InstanceProfileName })
 	return err
 }
 
 func convertInstanceProfiles(o *observation) {
 	if o.isUnreadable(topology.KindInstanceProfile) {
-		for _, name := range o.wanted(topology.KindInstanceProfile) {
-			o.add(name, topology.InstanceProfile{Name: name, Ownership: topology.Shared})
+		for _, name := range o.wantedNames(topology.KindInstanceProfile) {
+			o.addResource(name, topology.InstanceProfile{Name: name, Ownership: topology.Shared})
 		}
 		return
 	}
 	for _, p := range o.profiles {
 		name := aws.ToString(p.InstanceProfileName)
 		tags := iamTags(p.Tags)
-		role := o.named(topology.KindIAMRole, aws.ToString(first(p.Roles).RoleName))
+		role := o.refByName(topology.KindIAMRole, aws.ToString(firstOrZero(p.Roles).RoleName))
 		switch {
 		case o.isShared(topology.KindInstanceProfile, name):
-			o.add(name, topology.InstanceProfile{Name: name, Role: topology.Given(aws.ToString(first(p.Roles).RoleName)), Tags: tags, Ownership: topology.Shared})
-		case o.owns(tags):
-			o.add(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
-		case o.belongsToOthers(topology.KindInstanceProfile, name):
-			o.add(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Shared})
+			o.addResource(name, topology.InstanceProfile{Name: name, Role: topology.Given(aws.ToString(firstOrZero(p.Roles).RoleName)), Tags: tags, Ownership: topology.Shared})
+		case o.hasOwnershipTags(tags):
+			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Owned})
+		case o.isExternallyManaged(topology.KindInstanceProfile, name):
+			o.addResource(name, topology.InstanceProfile{Name: name, Role: role, Tags: tags, Ownership: topology.Shared})
 		default:
-			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, foreignName)
+			o.addLeftover(candidate{topology.KindInstanceProfile, name, tags, aws.ToTime(p.CreateDate)}, reasonUntagged)
 		}
 	}
 }

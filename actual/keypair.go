@@ -12,7 +12,7 @@ import (
 )
 
 func observeKeyPairs(ctx context.Context, o *observation) (err error) {
-	o.keyPairs, err = union(o.lookups(topology.KindKeyPair, "key-name"), func(filters []ec2types.Filter) ([]ec2types.KeyPairInfo, error) {
+	o.keyPairs, err = describeAll(o.filterSets(topology.KindKeyPair, "key-name"), func(filters []ec2types.Filter) ([]ec2types.KeyPairInfo, error) {
 		out, err := o.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: filters, IncludePublicKey: aws.Bool(true)})
 		if err != nil {
 			return nil, err
@@ -22,23 +22,22 @@ func observeKeyPairs(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-// convertKeyPairs names a key pair by its own name: kops gives all of a cluster's one
-// Name tag.
+// convertKeyPairs names each key pair by its key name, because kops gives all key pairs of a cluster the same Name tag.
 func convertKeyPairs(o *observation) {
 	for _, k := range o.keyPairs {
 		name := aws.ToString(k.KeyName)
 		tags := ec2Tags(k.Tags)
 		switch {
 		case o.isShared(topology.KindKeyPair, name):
-			o.add(name, topology.KeyPair{Name: name, Tags: tags, Ownership: topology.Shared})
-		case o.owns(tags):
-			o.add(name, topology.KeyPair{Name: name, PublicKey: withoutComment(k.PublicKey), Tags: tags, Ownership: topology.Owned})
+			o.addResource(name, topology.KeyPair{Name: name, Tags: tags, Ownership: topology.Shared})
+		case o.hasOwnershipTags(tags):
+			o.addResource(name, topology.KeyPair{Name: name, PublicKey: trimKeyComment(k.PublicKey), Tags: tags, Ownership: topology.Owned})
 		}
 	}
 }
 
-// withoutComment cuts an OpenSSH public key down to its type and its base64 text.
-func withoutComment(key *string) string {
+// trimKeyComment removes the comment from an OpenSSH public key, leaving "TYPE BASE64".
+func trimKeyComment(key *string) string {
 	fields := strings.Fields(aws.ToString(key))
 	return strings.Join(fields[:min(len(fields), 2)], " ")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// KeyARN returns the ARN of the KMS key that an alias stands for. EC2 only tells the ARN of a volume's key.
+// KeyARN resolves a KMS key alias to the key's ARN. EC2 reports a volume's key only by ARN.
 func KeyARN(ctx context.Context, c awsapi.Clients, alias string) (string, error) {
 	out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &alias})
 	if err != nil {

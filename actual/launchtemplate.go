@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type launchTemplateAnswers struct {
+type launchTemplateResponses struct {
 	found    []ec2types.LaunchTemplate
 	versions map[templateVersion]ec2types.LaunchTemplateVersion
-	// digests are filled by the conversion.
+	// digests has the content digest of each version. convertLaunchTemplates fills it.
 	digests map[templateVersion]string
-	// bootHashes are those of the configuration of kops's instances.
+	// bootHashes has the nodeup configuration hash that the user data of each version expects.
 	bootHashes map[templateVersion]string
 }
 
@@ -33,9 +33,9 @@ type templateVersion struct {
 }
 
 func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
-	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ours(), MaxResults: page200})
+	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ownershipFilters(), MaxResults: page200})
 	o.launchTemplates.found, err = awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
-	if !o.scope.Ends { // Karpenter makes and removes templates of its own, with the cluster's tags
+	if !o.scope.Ends { // Karpenter manages its own templates, which have the cluster's tags
 		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
 			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
 		})
@@ -43,24 +43,24 @@ func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-// observeTemplateVersions asks for the versions that matter: the newest, those that
-// groups are pinned to, and those that instances were made from.
+// observeTemplateVersions reads the latest version of each template, and the versions that groups and instances use.
 func observeTemplateVersions(ctx context.Context, o *observation) error {
-	answers, err := awsapi.Each(ctx, o.launchTemplates.found, o.versionsOf)
+	responses, err := awsapi.Each(ctx, o.launchTemplates.found, o.readVersions)
 	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
-	for _, v := range slices.Concat(answers...) {
-		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), number(v.VersionNumber)}] = v
+	for _, v := range slices.Concat(responses...) {
+		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), formatVersion(v.VersionNumber)}] = v
 	}
-	// A template has at least one version. Without any it would differ in everything, and all its instances would roll.
-	if err == nil && slices.ContainsFunc(answers, func(all []ec2types.LaunchTemplateVersion) bool { return len(all) == 0 }) {
+	// Every template has a version, so an empty response is incomplete. Accepting it would make the whole template differ and
+	// roll all its instances.
+	if err == nil && slices.ContainsFunc(responses, func(all []ec2types.LaunchTemplateVersion) bool { return len(all) == 0 }) {
 		return &awsapi.IncompleteError{Operation: "DescribeLaunchTemplateVersions"}
 	}
 	return err
 }
 
-// versionsOf uses the cache if only the newest version is needed. A version cannot be changed, but it can be deleted, and the
-// list of templates proves only of the newest that it still exists.
-func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
+// readVersions returns the needed versions of a template. It only uses the cache if the latest version is the only one needed.
+// Versions are immutable but can be deleted, and the template list only proves that the latest one still exists.
+func (o *observation) readVersions(ctx context.Context, t ec2types.LaunchTemplate) (versions []ec2types.LaunchTemplateVersion, err error) {
 	needed := o.versionsNeeded(t)
 	if len(needed) > 1 {
 		return o.describeVersions(ctx, t, needed)
@@ -70,7 +70,7 @@ func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate)
 		return versions, nil
 	}
 	versions, err = o.describeVersions(ctx, t, needed)
-	if len(versions) == 1 && number(versions[0].VersionNumber) == needed[0] && versions[0].LaunchTemplateData != nil {
+	if len(versions) == 1 && formatVersion(versions[0].VersionNumber) == needed[0] && versions[0].LaunchTemplateData != nil {
 		if data, err := json.Marshal(versions); err == nil {
 			o.scope.Cache.Store(key, data)
 		}
@@ -79,35 +79,35 @@ func (o *observation) versionsOf(ctx context.Context, t ec2types.LaunchTemplate)
 }
 
 func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTemplate, numbers []string) ([]ec2types.LaunchTemplateVersion, error) {
-	question := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
-	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &question)
+	input := ec2.DescribeLaunchTemplateVersionsInput{LaunchTemplateId: t.LaunchTemplateId, Versions: numbers}
+	out, err := o.clients.EC2.DescribeLaunchTemplateVersions(ctx, &input)
 	if err == nil {
 		return out.LaunchTemplateVersions, nil
 	}
 	if !awsapi.NotFound(err) {
 		return nil, err
 	}
-	// A version that an instance was made from is gone; take whichever there are.
-	question.Versions = nil
-	question.MaxResults = page200
-	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &question)
+	// One of the requested versions was deleted, so list all versions that still exist.
+	input.Versions = nil
+	input.MaxResults = page200
+	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &input)
 	return awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplateVersionsOutput) []ec2types.LaunchTemplateVersion {
 		return p.LaunchTemplateVersions
 	})
 }
 
-// versionsNeeded runs side by side with the check of warm pools; their instances say
-// themselves what they were made from.
+// versionsNeeded returns the numbers of a template's latest version and of the versions that groups and instances use. It runs
+// concurrently with observeWarmPools, so for warm pool instances it relies on their tags.
 func (o *observation) versionsNeeded(t ec2types.LaunchTemplate) []string {
 	var used []templateVersion
 	for _, g := range o.groups.found {
 		used = append(used, o.pinnedVersion(g))
 	}
-	members := o.memberships(nil)
-	for _, i := range o.described {
-		used = append(used, o.madeFrom(i, members[aws.ToString(i.InstanceId)]))
+	members := o.membershipsByInstance(nil)
+	for _, i := range o.ec2Instances {
+		used = append(used, o.launchedFrom(i, members[aws.ToString(i.InstanceId)]))
 	}
-	needed := map[string]bool{number(t.LatestVersionNumber): true}
+	needed := map[string]bool{formatVersion(t.LatestVersionNumber): true}
 	for _, v := range used {
 		if v.template == aws.ToString(t.LaunchTemplateId) {
 			needed[v.number] = true
@@ -116,25 +116,27 @@ func (o *observation) versionsNeeded(t ec2types.LaunchTemplate) []string {
 	return slices.Sorted(maps.Keys(needed))
 }
 
-func number(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
+func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
 
-// resolve turns a version as a group writes it into a number. A group that follows the
-// newest or the default version makes its next instance from what that is now.
-func (o *observation) resolve(template, version string) templateVersion {
+// resolveVersion resolves "$Latest", "$Default" or an empty version to the template's current version number. Any other version
+// is returned unchanged.
+func (o *observation) resolveVersion(template, version string) templateVersion {
 	for _, t := range o.launchTemplates.found {
-		switch {
-		case aws.ToString(t.LaunchTemplateId) != template:
-		case version == topology.LatestVersion:
-			return templateVersion{template, number(t.LatestVersionNumber)}
-		case version == topology.DefaultVersion, version == "":
-			return templateVersion{template, number(t.DefaultVersionNumber)}
+		if aws.ToString(t.LaunchTemplateId) != template {
+			continue
+		}
+		switch version {
+		case topology.LatestVersion:
+			return templateVersion{template, formatVersion(t.LatestVersionNumber)}
+		case topology.DefaultVersion, "":
+			return templateVersion{template, formatVersion(t.DefaultVersionNumber)}
 		}
 	}
 	return templateVersion{template, version}
 }
 
-// templateImages are the AMIs that the versions mention, sorted.
-func (o *observation) templateImages() []string {
+// templateImageIDs returns the distinct AMI IDs of all observed template versions, sorted.
+func (o *observation) templateImageIDs() []string {
 	ids := map[string]bool{}
 	for _, v := range o.launchTemplates.versions {
 		if v.LaunchTemplateData != nil && v.LaunchTemplateData.ImageId != nil {
@@ -144,8 +146,8 @@ func (o *observation) templateImages() []string {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// convertLaunchTemplates makes the newest version's content the resource, and keeps the
-// digest of every version for the groups and instances that use it.
+// convertLaunchTemplates adds the latest version of each template to the topology. It also computes the digest and boot hash of
+// every version, for the groups and instances that use it.
 func convertLaunchTemplates(o *observation) {
 	names := map[string]string{}
 	for _, t := range o.launchTemplates.found {
@@ -154,31 +156,32 @@ func convertLaunchTemplates(o *observation) {
 	o.launchTemplates.digests = map[templateVersion]string{}
 	o.launchTemplates.bootHashes = map[templateVersion]string{}
 	for version, v := range o.launchTemplates.versions {
-		content := o.templateContent(names[version.template], v)
+		content := o.convertTemplateVersion(names[version.template], v)
 		o.launchTemplates.digests[version] = content.Digest()
 		o.launchTemplates.bootHashes[version] = bootHash(content.UserData)
 	}
 	for _, t := range o.launchTemplates.found {
-		o.convertNewest(t)
+		o.convertLatestVersion(t)
 	}
 }
 
-func (o *observation) convertNewest(t ec2types.LaunchTemplate) {
+func (o *observation) convertLatestVersion(t ec2types.LaunchTemplate) {
 	id := aws.ToString(t.LaunchTemplateId)
 	name := aws.ToString(t.LaunchTemplateName)
 	tags := ec2Tags(t.Tags)
-	if !o.owns(tags) {
+	if !o.hasOwnershipTags(tags) {
 		return
 	}
-	newest := number(t.LatestVersionNumber)
-	content := o.templateContent(name, o.launchTemplates.versions[templateVersion{id, newest}])
-	maps.DeleteFunc(tags, func(key, _ string) bool { // what users put on the template reaches no instance
-		_, inside := content.Tags[key]
-		return !inside && !topology.IsSystemTag(key)
+	latest := formatVersion(t.LatestVersionNumber)
+	content := o.convertTemplateVersion(name, o.launchTemplates.versions[templateVersion{id, latest}])
+	// Ignore the tags that users added to the template resource itself, because they do not reach any instance.
+	maps.DeleteFunc(tags, func(key, _ string) bool {
+		_, inVersion := content.Tags[key]
+		return !inVersion && !topology.IsSystemTag(key)
 	})
-	content.Tags = agreedTags(tags, content.Tags)
-	content.KeyPair = o.named(topology.KindKeyPair, content.KeyPair.Name)
-	content.InstanceProfile = o.named(topology.KindInstanceProfile, content.InstanceProfile.Name)
-	o.add(id, content)
-	o.bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: name}] = newest
+	content.Tags = mergeTagSets(tags, content.Tags)
+	content.KeyPair = o.refByName(topology.KindKeyPair, content.KeyPair.Name)
+	content.InstanceProfile = o.refByName(topology.KindInstanceProfile, content.InstanceProfile.Name)
+	o.addResource(id, content)
+	o.bindings[topology.Ref{Kind: topology.KindTemplateVersion, Name: name}] = latest
 }

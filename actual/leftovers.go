@@ -16,20 +16,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// These kinds may be left when a cluster ends. No topology has them.
+// Kinds that only appear as leftovers of a cluster that is being deleted, and never in a topology.
 const (
 	KindSnapshot         topology.Kind = "snapshot"
 	KindNetworkInterface topology.Kind = "network-interface"
 )
 
-type remainsAnswers struct {
+type leftoverResponses struct {
 	interfaces []ec2types.NetworkInterface
 	groups     []ec2types.SecurityGroup
 	snapshots  []ec2types.Snapshot
 }
 
-// Tags of the controllers inside Kubernetes on what they make for users' objects; the
-// values are NAMESPACE/NAME, or the name alone.
+// Tags that Kubernetes controllers set on the AWS resources that they create for Kubernetes objects. The values are
+// NAMESPACE/NAME, or just the name.
 const (
 	tagStack          = "service.k8s.aws/stack" // AWS Load Balancer Controller, for a Service
 	tagIngressStack   = "ingress.k8s.aws/stack" // and for an Ingress
@@ -37,51 +37,51 @@ const (
 	tagClaimNamespace = "kubernetes.io/created-for/pvc/namespace"
 )
 
-// observeRemains asks, only when a cluster ends, for what could hold its networks back and
-// for the snapshots that it leaves.
-func observeRemains(ctx context.Context, o *observation) error {
+// observeLeftovers reads the cluster's snapshots, and the network interfaces and security groups that could block the deletion
+// of its VPCs. It does nothing unless the cluster is being deleted.
+func observeLeftovers(ctx context.Context, o *observation) error {
 	if !o.scope.Ends {
 		return nil
 	}
 	var err error
-	o.remains.snapshots, err = awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
-	networks := o.networks()
-	if err != nil || len(networks) == 0 {
+	o.leftoverCandidates.snapshots, err = awsapi.OwnSnapshots(ctx, o.clients.EC2, awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster))
+	vpcs := o.vpcIDs()
+	if err != nil || len(vpcs) == 0 {
 		return err
 	}
 	interfaces := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", networks...)}, MaxResults: page1000,
+		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
 	})
-	o.remains.interfaces, err = awsapi.All(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+	o.leftoverCandidates.interfaces, err = awsapi.All(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
 		return p.NetworkInterfaces
 	})
 	if err != nil {
 		return err
 	}
 	groups := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
-		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", networks...)}, MaxResults: page1000,
+		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
 	})
-	o.remains.groups, err = awsapi.All(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+	o.leftoverCandidates.groups, err = awsapi.All(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	return err
 }
 
-// networks are the VPCs that the cluster has anything in.
-func (o *observation) networks() []string {
+// vpcIDs returns the sorted IDs of the observed VPCs, and of the VPCs of the observed subnets.
+func (o *observation) vpcIDs() []string {
 	ids := awsapi.Texts(o.vpcs.found, func(v ec2types.Vpc) *string { return v.VpcId })
 	ids = append(ids, awsapi.Texts(o.subnets, func(s ec2types.Subnet) *string { return s.VpcId })...)
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
 
-func convertRemains(o *observation) {
+func convertLeftovers(o *observation) {
 	if !o.scope.Ends {
 		return
 	}
-	o.leftoverClaims()
-	o.leftoverServiceBalancers()
-	o.leftoverGroups()
-	o.leftoverInterfaces()
-	for _, s := range o.remains.snapshots {
+	o.addLeftoverVolumes()
+	o.addLeftoverBalancers()
+	o.addLeftoverSecurityGroups()
+	o.addLeftoverInterfaces()
+	for _, s := range o.leftoverCandidates.snapshots {
 		tags := ec2Tags(s.Tags)
 		reason := "it carries the cluster's tag; remove it if it is not needed"
 		if tags[topology.TagRetired] != "" {
@@ -91,25 +91,26 @@ func convertRemains(o *observation) {
 	}
 }
 
-// block notes what an operator must remove before the cluster's networks can go.
-func (o *observation) block(c candidate, reason string) {
-	told := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
-	o.leftovers = slices.DeleteFunc(o.leftovers, told)
+// addBlockingLeftover records a leftover that an operator must remove before the cluster's network can be deleted. It replaces
+// any earlier entry for the same resource.
+func (o *observation) addBlockingLeftover(c candidate, reason string) {
+	isSame := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
+	o.leftovers = slices.DeleteFunc(o.leftovers, isSame)
 	o.addLeftover(c, reason)
 	o.leftovers[len(o.leftovers)-1].InTheWay = true
 }
 
-// leftoverClaims tells the volumes of Kubernetes' claims, and those that outlived their
-// instance: user data, which only its owner may delete.
-func (o *observation) leftoverClaims() {
+// addLeftoverVolumes reports the volumes of PersistentVolumeClaims, and volumes that outlived their instance. They contain user
+// data, so only their owner may delete them.
+func (o *observation) addLeftoverVolumes() {
 	for _, v := range o.volumes {
 		tags := ec2Tags(v.Tags)
-		_, _, _, ofEtcd := etcdSeat(tags)
+		_, _, _, isEtcd := parseEtcdTag(tags)
 		var reason string
 		switch claim := tags[tagClaimName]; {
 		case claim != "":
 			reason = fmt.Sprintf("Kubernetes created it for the claim %s/%s", tags[tagClaimNamespace], claim)
-		case !ofEtcd && !topology.IsRetiredVolume(tags) && v.State == ec2types.VolumeStateAvailable:
+		case !isEtcd && !topology.IsRetiredVolume(tags) && v.State == ec2types.VolumeStateAvailable:
 			reason = "it outlived its instance, as deleteOnTermination: false asks"
 		default:
 			continue
@@ -118,69 +119,72 @@ func (o *observation) leftoverClaims() {
 	}
 }
 
-// leftoverServiceBalancers tells the load balancers that Kubernetes made for Services.
-func (o *observation) leftoverServiceBalancers() {
+// addLeftoverBalancers reports the load balancers that Kubernetes created for Services and Ingresses.
+func (o *observation) addLeftoverBalancers() {
 	for _, l := range o.loadBalancers.found {
 		arn := aws.ToString(l.LoadBalancerArn)
 		tags := o.loadBalancers.tags[arn]
-		_, ours := tags[topology.OwnershipTag(o.scope.Cluster)]
+		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
+		belongsToCluster := tagged || o.hasOwnershipTags(tags) || tags["elbv2.k8s.aws/cluster"] == o.scope.Cluster
 		service := cmp.Or(tags[tagService], tags[tagStack], tags[tagIngressStack])
-		if service == "" || !ours && !o.owns(tags) && tags["elbv2.k8s.aws/cluster"] != o.scope.Cluster {
+		if service == "" || !belongsToCluster {
 			continue
 		}
-		o.block(candidate{topology.KindLoadBalancer, aws.ToString(l.LoadBalancerName), tags, aws.ToTime(l.CreatedTime)},
+		o.addBlockingLeftover(candidate{topology.KindLoadBalancer, aws.ToString(l.LoadBalancerName), tags, aws.ToTime(l.CreatedTime)},
 			"Kubernetes created it for "+service+"; it is never removed: delete it, because it uses addresses in the cluster's subnets")
 	}
 }
 
-// leftoverGroups tells security groups that are not the cluster's: in its own VPC all of
-// them, for none may be left in a VPC that goes, and elsewhere those with its tag.
-func (o *observation) leftoverGroups() {
-	for _, g := range o.remains.groups {
+// addLeftoverSecurityGroups reports security groups that are not in the topology. In a VPC that the cluster owns it reports all
+// of them, because any group blocks the VPC's deletion. In a shared VPC it reports those with the cluster's ownership tag.
+func (o *observation) addLeftoverSecurityGroups() {
+	for _, g := range o.leftoverCandidates.groups {
 		id := aws.ToString(g.GroupId)
 		tags := ec2Tags(g.Tags)
 		if _, known := o.refs[id]; known || aws.ToString(g.GroupName) == "default" {
 			continue
 		}
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
-		vpc := o.resources[o.ref(g.VpcId)]
-		own := vpc != nil && topology.Owner(vpc) == topology.Owned
+		vpc := o.resources[o.refByID(g.VpcId)]
+		inOwnedVPC := vpc != nil && topology.Owner(vpc) == topology.Owned
 		switch name := aws.ToString(g.GroupName); {
 		case tagged:
-			o.block(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
-		case own:
-			o.block(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
+			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
+		case inOwnedVPC:
+			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "the group "+name+" in the cluster's VPC does not belong to the cluster; delete it")
 		}
 	}
 }
 
-// leftoverInterfaces tells addresses in what is ours that no instance, gateway or load
-// balancer holds that is told already.
-func (o *observation) leftoverInterfaces() {
-	for _, n := range o.remains.interfaces {
-		if !o.holdsOurs(n) || n.Attachment != nil && n.Attachment.InstanceId != nil || ofNATGateway(n) {
+// addLeftoverInterfaces reports the network interfaces that block the deletion of a resource of the cluster. It skips the
+// interfaces of instances, NAT gateways and existing load balancers, because those are already reported.
+func (o *observation) addLeftoverInterfaces() {
+	for _, n := range o.leftoverCandidates.interfaces {
+		isOnInstance := n.Attachment != nil && n.Attachment.InstanceId != nil
+		if !o.usesOwnedResource(n) || isOnInstance || isNATGatewayInterface(n) {
 			continue
 		}
 		found := candidate{kind: KindNetworkInterface, id: aws.ToString(n.NetworkInterfaceId), tags: ec2Tags(n.TagSet)}
-		balancer, ofBalancer := strings.CutPrefix(aws.ToString(n.Description), "ELB ")
+		balancer, isBalancer := strings.CutPrefix(aws.ToString(n.Description), "ELB ")
 		switch {
-		case !ofBalancer && n.Status == ec2types.NetworkInterfaceStatusAvailable:
-			o.block(found, fmt.Sprintf("it is no longer used (%s); delete it", aws.ToString(n.Description)))
-		case !ofBalancer:
-			o.block(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(n.Description)))
-		case !o.balancerStands(balancer):
-			o.block(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
+		case !isBalancer && n.Status == ec2types.NetworkInterfaceStatusAvailable:
+			o.addBlockingLeftover(found, fmt.Sprintf("it is no longer used (%s); delete it", aws.ToString(n.Description)))
+		case !isBalancer:
+			o.addBlockingLeftover(found, fmt.Sprintf("it holds an address in the cluster's network (%s); delete what it belongs to", aws.ToString(n.Description)))
+		case !o.balancerExists(balancer):
+			o.addBlockingLeftover(found, fmt.Sprintf("it belongs to the load balancer %s, and AWS removes it when that is deleted", balancer))
 		}
 	}
 }
 
-// ofNATGateway knows both spellings: the SDK's own, and the one that AWS answers with.
-func ofNATGateway(n ec2types.NetworkInterface) bool {
+// isNATGatewayInterface reports whether an interface belongs to a NAT gateway. The SDK's constant and AWS's responses spell the
+// interface type differently.
+func isNATGatewayInterface(n ec2types.NetworkInterface) bool {
 	return n.InterfaceType == ec2types.NetworkInterfaceTypeNatGateway || n.InterfaceType == "nat_gateway"
 }
 
-// holdsOurs reports whether an interface keeps a subnet or security group of ours.
-func (o *observation) holdsOurs(n ec2types.NetworkInterface) bool {
+// usesOwnedResource reports whether an interface uses a security group, subnet or VPC that the cluster owns.
+func (o *observation) usesOwnedResource(n ec2types.NetworkInterface) bool {
 	ids := append(awsapi.Texts(n.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }), aws.ToString(n.SubnetId), aws.ToString(n.VpcId))
 	return slices.ContainsFunc(ids, func(id string) bool {
 		r := o.resources[o.refs[id]]
@@ -188,9 +192,9 @@ func (o *observation) holdsOurs(n ec2types.NetworkInterface) bool {
 	})
 }
 
-// balancerStands reports whether a load balancer, as the description of an interface
-// names it ("net/NAME/ID"), is still there.
-func (o *observation) balancerStands(name string) bool {
+// balancerExists reports whether a load balancer still exists. name has the form "net/NAME/ID", as in the description of a
+// network interface.
+func (o *observation) balancerExists(name string) bool {
 	return slices.ContainsFunc(o.loadBalancers.found, func(l elbtypes.LoadBalancer) bool {
 		return strings.HasSuffix(aws.ToString(l.LoadBalancerArn), "/"+name)
 	})

@@ -13,35 +13,35 @@ import (
 )
 
 func observeListeners(ctx context.Context, o *observation) error {
-	answers, err := awsapi.Each(ctx, o.ownLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
+	responses, err := awsapi.Each(ctx, o.ownedLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
 		pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{LoadBalancerArn: l.LoadBalancerArn, PageSize: page400})
 		return awsapi.All(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
 	})
-	o.listeners = slices.Concat(answers...)
+	o.listeners = slices.Concat(responses...)
 	return err
 }
 
 func convertListeners(o *observation) {
 	for _, l := range o.listeners {
-		balancer := o.ref(l.LoadBalancerArn)
+		balancer := o.refByID(l.LoadBalancerArn)
 		if balancer.Kind == topology.KindGiven {
-			continue // of a load balancer that another revision took the place of
+			continue // its load balancer was replaced by a newer revision
 		}
 		listener := topology.Listener{
 			LoadBalancer: balancer, Port: int(aws.ToInt32(l.Port)), Protocol: string(l.Protocol),
-			TargetGroup: o.ref(forwardsTo(l)), Ownership: topology.Owned,
+			TargetGroup: o.refByID(defaultTargetGroup(l)), Ownership: topology.Owned,
 		}
 		if l.Protocol == elbtypes.ProtocolEnumTls {
-			listener.Certificate = aws.ToString(first(l.Certificates).CertificateArn)
+			listener.Certificate = aws.ToString(firstOrZero(l.Certificates).CertificateArn)
 			listener.SSLPolicy = aws.ToString(l.SslPolicy)
 		}
-		o.add(aws.ToString(l.ListenerArn), listener)
+		o.addResource(aws.ToString(l.ListenerArn), listener)
 	}
 }
 
-// forwardsTo is the target group of the default action, which ELB tells in either of
-// two places.
-func forwardsTo(l elbtypes.Listener) *string {
+// defaultTargetGroup returns the ARN of the target group that a listener forwards to, or nil. ELB reports it in either of two
+// fields.
+func defaultTargetGroup(l elbtypes.Listener) *string {
 	for _, action := range l.DefaultActions {
 		if action.Type != elbtypes.ActionTypeEnumForward {
 			continue
@@ -50,7 +50,7 @@ func forwardsTo(l elbtypes.Listener) *string {
 			return action.TargetGroupArn
 		}
 		if action.ForwardConfig != nil {
-			return first(action.ForwardConfig.TargetGroups).TargetGroupArn
+			return firstOrZero(action.ForwardConfig.TargetGroups).TargetGroupArn
 		}
 	}
 	return nil

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// mixedInstances fills in AWS's defaults, which AWS itself shows only in part.
-func mixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstances {
+// convertMixedInstances converts a mixed instances policy and fills in the defaults, which AWS only partly reports.
+func convertMixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstances {
 	if policy == nil {
 		return topology.MixedInstances{}
 	}
@@ -24,7 +24,7 @@ func mixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstanc
 	}
 	if policy.LaunchTemplate != nil {
 		for _, o := range policy.LaunchTemplate.Overrides {
-			m.Overrides = append(m.Overrides, instanceOverride(o))
+			m.Overrides = append(m.Overrides, convertInstanceOverride(o))
 		}
 	}
 	m.OnDemandStrategy = cmp.Or(aws.ToString(d.OnDemandAllocationStrategy), m.DefaultOnDemandStrategy())
@@ -34,7 +34,7 @@ func mixedInstances(policy *asgtypes.MixedInstancesPolicy) topology.MixedInstanc
 	return m
 }
 
-func instanceOverride(o asgtypes.LaunchTemplateOverrides) topology.InstanceOverride {
+func convertInstanceOverride(o asgtypes.LaunchTemplateOverrides) topology.InstanceOverride {
 	override := topology.InstanceOverride{InstanceType: aws.ToString(o.InstanceType)}
 	r := o.InstanceRequirements
 	if r == nil {

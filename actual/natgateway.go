@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeNATGateways leaves out what AWS still shows for an hour after it failed or went.
+// observeNATGateways reads the pending and available NAT gateways. AWS keeps listing failed and deleted ones for about an hour.
 func observeNATGateways(ctx context.Context, o *observation) (err error) {
 	alive := awsapi.Filter("state", string(ec2types.NatGatewayStatePending), string(ec2types.NatGatewayStateAvailable))
-	o.natGateways, err = union(o.lookups(topology.KindNATGateway, "nat-gateway-id"), func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
+	o.natGateways, err = describeAll(o.filterSets(topology.KindNATGateway, "nat-gateway-id"), func(filters []ec2types.Filter) ([]ec2types.NatGateway, error) {
 		pages := ec2.NewDescribeNatGatewaysPaginator(o.clients.EC2, &ec2.DescribeNatGatewaysInput{Filter: append(filters, alive), MaxResults: page1000})
 		return awsapi.All(ctx, pages, func(p *ec2.DescribeNatGatewaysOutput) []ec2types.NatGateway { return p.NatGateways })
 	}, func(found ec2types.NatGateway) *string { return found.NatGatewayId })
@@ -25,22 +25,22 @@ func convertNATGateways(o *observation) {
 	for _, n := range o.natGateways {
 		id := aws.ToString(n.NatGatewayId)
 		tags := ec2Tags(n.Tags)
-		who, ok := o.identify(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
+		ident, ok := o.identifyResource(candidate{topology.KindNATGateway, id, tags, aws.ToTime(n.CreateTime)})
 		if ok {
-			o.add(id, topology.NATGateway{
-				Name: who.name, Subnet: o.ref(n.SubnetId), ElasticIP: o.ref(primaryAllocation(n)), Tags: tags, Ownership: who.owner,
+			o.addResource(id, topology.NATGateway{
+				Name: ident.name, Subnet: o.refByID(n.SubnetId), ElasticIP: o.refByID(primaryAllocation(n)), Tags: tags, Ownership: ident.owner,
 			})
 		}
 	}
 }
 
-// primaryAllocation is the address that a gateway was made with; others can be added
-// to it later.
+// primaryAllocation returns the allocation ID of the Elastic IP that a NAT gateway was created with. Secondary addresses can be
+// added later.
 func primaryAllocation(n ec2types.NatGateway) *string {
 	for _, a := range n.NatGatewayAddresses {
 		if aws.ToBool(a.IsPrimary) {
 			return a.AllocationId
 		}
 	}
-	return first(n.NatGatewayAddresses).AllocationId
+	return firstOrZero(n.NatGatewayAddresses).AllocationId
 }

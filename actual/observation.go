@@ -16,60 +16,61 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observation is in progress. The calls of a kind write that kind's raw
-// answers and may read those of earlier rounds; the conversions run one after another
-// when all calls are done, and fill the rest.
+// An observation is the working state of one call to [Observe]. The calls of each kind store that kind's raw responses, and may
+// read the responses of earlier rounds. After the last round, the conversions run sequentially and fill in the results.
 type observation struct {
 	clients awsapi.Clients
 	scope   Scope
-	shared  map[topology.Kind][]string // ids by kind
+	shared  map[topology.Kind][]string // IDs of the shared resources, by kind
 
-	images          imageAnswers
-	instanceTypes   map[string]instancetype.Type
-	dhcpOptions     []ec2types.DhcpOptions
-	vpcs            vpcAnswers
-	gateways        []ec2types.InternetGateway
-	egressOnly      egressOnlyGatewayAnswers
-	subnets         []ec2types.Subnet
-	elasticIPs      []ec2types.Address
-	natGateways     []ec2types.NatGateway
-	routeTables     []ec2types.RouteTable
-	securityGroups  []ec2types.SecurityGroup
-	rules           []ec2types.SecurityGroupRule
-	oidcProviders   oidcProviderAnswers
-	roles           iamRoleAnswers
-	strayRoles      strayRoleAnswers
-	profiles        []iamtypes.InstanceProfile
-	keyPairs        []ec2types.KeyPairInfo
-	volumes         []ec2types.Volume
-	queues          queueAnswers
-	eventRules      eventRuleAnswers
-	targetGroups    targetGroupAnswers
-	loadBalancers   loadBalancerAnswers
-	listeners       []elbtypes.Listener
-	classics        []classicAnswer
-	zone            hostedZoneAnswers
-	records         []dnstypes.ResourceRecordSet
-	launchTemplates launchTemplateAnswers
-	groups          autoScalingGroupAnswers
-	hooks           []asgtypes.LifecycleHook
-	policies        []asgtypes.ScalingPolicy
-	schedule        []asgtypes.ScheduledUpdateGroupAction
-	alarms          alarmAnswers
-	described       []ec2types.Instance
-	remains         remainsAnswers
-	apiAddresses    []string
-	denied          sync.Map // has the kinds that AWS did not let us read
+	// Raw responses from AWS.
+	images             imageResponses
+	instanceTypes      map[string]instancetype.Type
+	dhcpOptions        []ec2types.DhcpOptions
+	vpcs               vpcResponses
+	gateways           []ec2types.InternetGateway
+	egressOnly         egressOnlyGatewayResponses
+	subnets            []ec2types.Subnet
+	elasticIPs         []ec2types.Address
+	natGateways        []ec2types.NatGateway
+	routeTables        []ec2types.RouteTable
+	securityGroups     []ec2types.SecurityGroup
+	rules              []ec2types.SecurityGroupRule
+	oidcProviders      oidcProviderResponses
+	roles              iamRoleResponses
+	orphanedRoles      orphanedRoleResponses
+	profiles           []iamtypes.InstanceProfile
+	keyPairs           []ec2types.KeyPairInfo
+	volumes            []ec2types.Volume
+	queues             queueResponses
+	eventRules         eventRuleResponses
+	targetGroups       targetGroupResponses
+	loadBalancers      loadBalancerResponses
+	listeners          []elbtypes.Listener
+	classicELBs        []classicResponse
+	zone               hostedZoneResponses
+	records            []dnstypes.ResourceRecordSet
+	launchTemplates    launchTemplateResponses
+	groups             autoScalingGroupResponses
+	hooks              []asgtypes.LifecycleHook
+	scalingPolicies    []asgtypes.ScalingPolicy
+	scheduledActions   []asgtypes.ScheduledUpdateGroupAction
+	alarms             alarmResponses
+	ec2Instances       []ec2types.Instance
+	leftoverCandidates leftoverResponses
+	apiAddresses       []string
+	denied             sync.Map // keyed by the kinds that AWS denied access to
 
-	refs      map[string]topology.Ref // by AWS id or ARN
-	resources map[topology.Ref]topology.Resource
-	applied   map[topology.Ref]string // values of topology.TagApplied
-	bindings  topology.Bindings
-	instances []topology.Instance
-	leftovers []Leftover
-	retired   []topology.RetiredVolume
-	lacking   []Lack
-	problems  []error
+	// Results of the conversions.
+	refs               map[string]topology.Ref // by AWS id or ARN
+	resources          map[topology.Ref]topology.Resource
+	applied            map[topology.Ref]string // values of topology.TagApplied
+	bindings           topology.Bindings
+	instances          []topology.Instance
+	leftovers          []Leftover
+	retired            []topology.RetiredVolume
+	unmetPrerequisites []Lack
+	problems           []error
 }
 
 func newObservation(c awsapi.Clients, s Scope) (*observation, error) {
@@ -83,7 +84,7 @@ func newObservation(c awsapi.Clients, s Scope) (*observation, error) {
 		applied:   map[topology.Ref]string{},
 	}
 	for _, ref := range s.Shared {
-		if !rows[ref.Kind].canBeShared {
+		if !kindObservers[ref.Kind].canBeShared {
 			return nil, fmt.Errorf("observe %s: a resource of this kind cannot be given by id", ref)
 		}
 		o.shared[ref.Kind] = append(o.shared[ref.Kind], ref.Name)
@@ -91,12 +92,12 @@ func newObservation(c awsapi.Clients, s Scope) (*observation, error) {
 	return o, nil
 }
 
-// add takes a resource into the topology. A second one of the same name is a problem.
-func (o *observation) add(id string, r topology.Resource) {
+// addResource adds a resource with its AWS ID to the topology. A second resource with the same name fails the observation.
+func (o *observation) addResource(id string, r topology.Resource) {
 	ref := r.Ref()
-	if first, taken := o.bindings[ref]; taken {
+	if existingID, taken := o.bindings[ref]; taken {
 		o.problems = append(o.problems, fmt.Errorf("observe %s: both %s and %s have this name and the cluster's tags; "+
-			"remove the one that is not in use, or its %s tag", ref, first, id, topology.TagCluster))
+			"remove the one that is not in use, or its %s tag", ref, existingID, id, topology.TagCluster))
 		return
 	}
 	o.bindings[ref] = id
@@ -104,9 +105,9 @@ func (o *observation) add(id string, r topology.Resource) {
 	o.resources[ref] = r
 }
 
-// ref resolves an AWS id or ARN that another resource mentions; what is not in the
-// topology is given. No id is the zero reference.
-func (o *observation) ref(id *string) topology.Ref {
+// refByID returns the reference for an AWS ID or ARN. It returns a given reference if the ID is not in the topology, and the
+// zero reference for a nil or empty ID.
+func (o *observation) refByID(id *string) topology.Ref {
 	if id == nil || *id == "" {
 		return topology.Ref{}
 	}
@@ -116,16 +117,16 @@ func (o *observation) ref(id *string) topology.Ref {
 	return topology.Given(*id)
 }
 
-// named is [observation.ref] for the kinds that AWS knows by name alone.
-func (o *observation) named(kind topology.Kind, name string) topology.Ref {
-	if ref := refByName(kind, name); name == "" || o.resources[ref] != nil {
+// refByName is like [observation.refByID] for the kinds that AWS identifies by name.
+func (o *observation) refByName(kind topology.Kind, name string) topology.Ref {
+	if ref := optionalRef(kind, name); name == "" || o.resources[ref] != nil {
 		return ref
 	}
 	return topology.Given(name)
 }
 
-// wanted are the names in the scope of one kind.
-func (o *observation) wanted(kind topology.Kind) []string {
+// wantedNames returns the names of one kind in [Scope.Named].
+func (o *observation) wantedNames(kind topology.Kind) []string {
 	var names []string
 	for _, ref := range o.scope.Named {
 		if ref.Kind == kind {
@@ -139,8 +140,9 @@ func (o *observation) isShared(kind topology.Kind, id string) bool {
 	return slices.Contains(o.shared[kind], id)
 }
 
-// unreadable notes that a part of an answer makes no sense, if err says so. The observation then has no result.
-func (o *observation) unreadable(what string, err error) {
+// recordParseError records err, unless it is nil, as a failure to parse part of a response. Any such error fails the
+// observation.
+func (o *observation) recordParseError(what string, err error) {
 	if err != nil {
 		o.problems = append(o.problems, fmt.Errorf("observe %s: %w", what, err))
 	}

@@ -17,147 +17,144 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Scope says which cluster to check.
+// Scope selects the cluster to observe, and what to read about it.
 type Scope struct {
 	// Cluster is the cluster's DNS name.
 	Cluster string
 	// Region is the AWS region that the clients talk to.
 	Region string
-	// Shared are the resources that the manifest gives by id. Their Name is the AWS
-	// id: the name for key pairs and instance profiles, the ARN for target groups,
-	// and the id of its VPC for an internet gateway.
+	// Shared are the existing resources that the manifest refers to by ID. Each Name is the AWS ID: the name for key pairs and
+	// instance profiles, the ARN for target groups, and the VPC ID for an internet gateway.
 	Shared []topology.Ref
-	// Named are wanted resources that cannot be told from others, or are not searched
-	// for, unless the manifest names them: IAM's roles, instance profiles and OIDC
-	// providers, Classic load balancers, additional ranges of VPCs, and egress-only
-	// internet gateways.
+	// Named are the desired resources that are only read, or only recognized as the cluster's, if the manifest names them: IAM
+	// roles, instance profiles, OIDC providers, Classic load balancers, additional VPC CIDR blocks and egress-only internet
+	// gateways.
 	Named []topology.Ref
 	// Images are the names or AMI ids that the manifest uses for instance images.
 	Images []string
-	// Spelled is the entry of Images that each launch template uses.
+	// Spelled maps each launch template to the entry of Images that it uses.
 	Spelled map[topology.Ref]string
-	// InstanceTypes are the names of the types that AWS is to describe.
+	// InstanceTypes are the names of the instance types to describe.
 	InstanceTypes []string
-	// WrittenIPv6 are the subnets whose IPv6 range the manifest writes out, and not by its
-	// place in the block of the VPC.
+	// WrittenIPv6 are the subnets for which the manifest has a literal IPv6 CIDR, rather than the "/64#K" notation.
 	WrittenIPv6 []topology.Ref
-	// Zone is the hosted zone that the cluster keeps its records in; zero if it
-	// keeps none.
+	// Zone selects the hosted zone for the cluster's DNS records. It is zero if the cluster has none.
 	Zone topology.HostedZone
-	// Records are those that the manifest wants.
+	// Records are the desired DNS records.
 	Records []topology.Ref
-	// APIAddresses asks for the addresses of the load balancer in front of the API servers, which instances of
-	// clusters without DNS boot from.
+	// APIAddresses also reads the addresses of the API load balancer, which instances of clusters without DNS need at boot.
 	APIAddresses bool
-	// Ends asks also for what stands in the way of the cluster's end, and for what stays
+	// Ends is set if the cluster is being deleted. The observation then includes what blocks the deletion and what will remain
 	// after it; see leftovers.go.
 	Ends bool
-	// Lifecycles say which IAM roles and instance profiles others create, and whether they must be readable.
+	// Lifecycles determine which IAM roles and instance profiles are managed externally, and whether they must be readable.
 	Lifecycles topology.LifecycleOverrides
-	// OnlyBalancers reads the load balancers and target groups with the ARNs in Balancers, instead of all of the account. If one is
-	// gone, all are read.
+	// OnlyBalancers reads only the load balancers and target groups whose ARNs are in Balancers, instead of all in the account.
+	// If one of them no longer exists, all are read.
 	OnlyBalancers bool
 	Balancers     []string
 	// HealthOnly observes only what health checks and repairs need: instances, their groups and launch templates, etcd
 	// volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
-	// Cache holds what AWS never changes: the content of launch template versions. It may be zero.
+	// Cache stores the content of launch template versions, which is immutable. It may be zero.
 	Cache durable.SealedCache
 }
 
-// State is what AWS has of a cluster at one moment.
+// State is the observed state of a cluster in AWS.
 type State struct {
 	Topology topology.Topology
-	// Bindings are the AWS ids behind the topology, and the facts that are no
-	// resources: AMI ids, root devices, newest launch template versions, the hosted zone.
+	// Bindings has the AWS IDs of the topology's resources, and also the AMI IDs, root device names, latest launch template
+	// versions and hosted zone ID.
 	Bindings topology.Bindings
 	// Instances is sorted by instance id. Terminated instances are left out.
 	Instances []topology.Instance
-	// Leftovers carry the cluster's tags, but are nothing that a topology holds.
+	// Leftovers are associated with the cluster, but are not part of the topology.
 	Leftovers []Leftover
-	// Lacking is what an operator must repair before AWS can be what the manifest says.
+	// Lacking lists the problems that an operator must fix before the manifest can be applied.
 	Lacking []Lack
-	// Facts are what else the answers tell: whether AWS can give what is wanted.
+	// Facts has the remaining data from AWS's responses.
 	Facts Facts
 }
 
-// Facts come from the answers of AWS and are in no topology. They tell whether AWS can give what is wanted.
+// Facts is the observed data that is not part of the topology. It is mainly used to check whether AWS can provide the desired
+// resources.
 type Facts struct {
-	// Architectures are those of the images, by the names that the manifest uses. An
-	// image that AWS does not have is missing.
+	// Architectures has the CPU architecture of each image, by its name in the manifest. Images that do not exist have no
+	// entry.
 	Architectures map[string]string
-	// RootSizes are the GiB that the root device of each of these images takes at least.
+	// RootSizes has the minimum root volume size of each image in GiB, with the same keys as Architectures.
 	RootSizes map[string]int
-	// AMIs has every id that was observed: those that [Scope.Images] resolve to or name, and those of launch templates.
+	// AMIs has an entry for every AMI ID that [Scope.Images] or a launch template refers to.
 	AMIs map[string]AMI
 	// TemplateAMIs lists, for each launch template, the AMIs of its newest version and of those that groups and instances use.
 	TemplateAMIs map[topology.Ref][]string
-	// InstanceTypes are those of [Scope.InstanceTypes] that the region has.
+	// InstanceTypes describes the entries of [Scope.InstanceTypes] that the region offers.
 	InstanceTypes map[string]instancetype.Type
 	// FreeAddresses counts the unused IPv4 addresses of each subnet found.
 	FreeAddresses map[topology.Ref]int
-	// NetworkLoadBalancers counts all of the region, unless [Scope.OnlyBalancers].
+	// NetworkLoadBalancers counts the network load balancers in the region. With [Scope.OnlyBalancers], it only counts those
+	// that were read.
 	NetworkLoadBalancers int
-	// API is where the API servers' load balancer is reached.
+	// API is the address of the API load balancer.
 	API APIEndpoint
-	// Marks are the tags of groups by which the service remembers what it did about them.
+	// Marks has the tags in which Quorate records its progress ([topology.IsMark]), by Auto Scaling group or security group.
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
-	// Holders are the ids of the instances that etcd volumes are attached to.
+	// Holders maps each attached etcd volume to the ID of its instance.
 	Holders map[topology.Ref]string
-	// RetiredVolumes were those of etcd members. They are among [State.Leftovers], too.
+	// RetiredVolumes are the former volumes of etcd members. They are also in [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
 	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and [Scope.Lifecycles] allows that.
 	Unreadable []topology.Kind
 }
 
-// Lack is something that a manifest relies on and that Quorate never makes: it must be there, or be free to take.
+// Lack is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted zone or a
+// DNS name that is already in use.
 type Lack struct {
 	Ref    topology.Ref
 	Reason condition.Condition
 }
 
-// Leftover is something tagged as the cluster's own that no kind recognises. Nothing
-// is ever done about it; it is only reported.
+// Leftover is an AWS resource that is associated with the cluster, usually by its tags, but is not part of the topology.
+// Quorate only reports leftovers, and never changes them.
 type Leftover struct {
 	Kind topology.Kind
 	ID   string
 	// Name is the Name tag; it may be empty.
 	Name string
 	Tags topology.Tags
-	// Created is zero where AWS does not tell.
+	// Created is zero if AWS does not report a creation time.
 	Created time.Time
-	// Reason says why it is not taken for the cluster's resource.
+	// Reason explains why the resource is not part of the topology.
 	Reason string
-	// InTheWay keeps resources of the cluster from being removed; told if [Scope.Ends].
+	// InTheWay is true if the leftover blocks the deletion of the cluster's resources. It is only set with [Scope.Ends].
 	InTheWay bool
 }
 
-// Observe checks everything that AWS has of the cluster. Errors of all calls are
-// joined, so that a role that lacks five permissions is told all five; they wrap the
-// SDK's errors.
+// Observe reads the cluster's state from AWS. The errors of all calls in a round are joined, so that a user sees all missing
+// permissions at once. They wrap the SDK's errors.
 func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 	o, err := newObservation(c, s)
 	if err != nil {
 		return State{}, err
 	}
-	for round := range rounds {
-		if err := o.round(ctx, round); err != nil {
+	for round := range maxRounds {
+		if err := o.runRound(ctx, round); err != nil {
 			return State{}, err
 		}
 	}
-	return o.state()
+	return o.buildState()
 }
 
-// round observes all kinds that belong to one round side by side.
-func (o *observation) round(ctx context.Context, round int) error {
-	_, err := awsapi.Each(ctx, o.rows(), func(ctx context.Context, r row) (done bool, err error) {
+// runRound runs the calls of all kinds for one round concurrently.
+func (o *observation) runRound(ctx context.Context, round int) error {
+	_, err := awsapi.Each(ctx, o.selectObservers(), func(ctx context.Context, r kindObserver) (done bool, err error) {
 		if round < len(r.calls) && r.calls[round] != nil {
 			err = r.calls[round](ctx, o)
 		}
 		if err != nil {
-			err = fmt.Errorf("observe %s: %w", r.what, err)
+			err = fmt.Errorf("observe %s: %w", r.description, err)
 		}
 		return true, err
 	})
@@ -167,10 +164,10 @@ func (o *observation) round(ctx context.Context, round int) error {
 	return err
 }
 
-// state turns the answers into values, parents before children.
-func (o *observation) state() (State, error) {
-	for _, row := range o.rows() {
-		row.convert(o)
+// buildState converts the responses to a State, in dependency order.
+func (o *observation) buildState() (State, error) {
+	for _, observer := range o.selectObservers() {
+		observer.convert(o)
 	}
 	if len(o.problems) > 0 {
 		return State{}, errors.Join(o.problems...)
@@ -179,19 +176,32 @@ func (o *observation) state() (State, error) {
 	if err != nil {
 		return State{}, fmt.Errorf("the resources in AWS are inconsistent: %w", err)
 	}
-	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, Lacking: o.lacking, Facts: o.facts()}, nil
+	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, Lacking: o.unmetPrerequisites, Facts: o.collectFacts()}, nil
 }
 
-// facts are read off the answers when all resources have their names.
-func (o *observation) facts() Facts {
-	f := Facts{Architectures: map[string]string{}, RootSizes: map[string]int{}, FreeAddresses: map[topology.Ref]int{}, NetworkLoadBalancers: len(o.loadBalancers.found), API: o.apiEndpoint(), Marks: o.marks(), Desired: o.desiredCapacities()}
-	f.Unreadable, f.RetiredVolumes, f.Holders = o.unreadableKinds(), o.retired, o.holders()
-	f.AMIs, f.TemplateAMIs, f.InstanceTypes = o.amis(), o.templateAMIs(), o.instanceTypes
-	for name, image := range o.images.known() {
-		f.Architectures[name], f.RootSizes[name] = string(image.Architecture), rootSize(image)
+// collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.
+func (o *observation) collectFacts() Facts {
+	f := Facts{
+		Architectures:        map[string]string{},
+		RootSizes:            map[string]int{},
+		FreeAddresses:        map[topology.Ref]int{},
+		NetworkLoadBalancers: len(o.loadBalancers.found),
+		API:                  o.apiEndpoint(),
+		Marks:                o.collectMarks(),
+		Desired:              o.desiredCapacities(),
+		Unreadable:           o.unreadableKinds(),
+		RetiredVolumes:       o.retired,
+		Holders:              o.volumeAttachments(),
+		AMIs:                 o.collectAMIs(),
+		TemplateAMIs:         o.templateAMIs(),
+		InstanceTypes:        o.instanceTypes,
+	}
+	for name, image := range o.images.allByName() {
+		f.Architectures[name] = string(image.Architecture)
+		f.RootSizes[name] = rootSize(image)
 	}
 	for _, s := range o.subnets {
-		if ref, named := o.refs[aws.ToString(s.SubnetId)]; named && s.CidrBlock != nil {
+		if ref, inTopology := o.refs[aws.ToString(s.SubnetId)]; inTopology && s.CidrBlock != nil {
 			f.FreeAddresses[ref] = int(aws.ToInt32(s.AvailableIpAddressCount))
 		}
 	}

@@ -13,57 +13,56 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// strayRoleAnswers are roles of service accounts that the manifest does not want any
-// more. What is in them is not asked: they are only ever removed.
-type strayRoleAnswers struct {
+// orphanedRoleResponses has the service account roles that are no longer in the manifest. Their policies are not read, because
+// these roles can only be deleted.
+type orphanedRoleResponses struct {
 	names []string
 	found []iamtypes.Role
 }
 
-// observeRoleNames reads the names of all roles of the account, which is slow and has a
-// page per thousand roles; IAM has no narrower question. A cluster pays for it only if
-// it has an OIDC provider: the roles of service accounts need one, and go before it.
-func observeRoleNames(ctx context.Context, o *observation) error {
-	if !o.issues() || o.isUnreadable(topology.KindIAMRole) {
+// observeOrphanedRoleNames finds the service account roles that are no longer in the manifest. IAM has no filter for this, so
+// it lists all roles of the account, which is slow and takes one call per 1000 roles. It skips clusters without an OIDC
+// provider, because these roles need the provider and are deleted before it.
+func observeOrphanedRoleNames(ctx context.Context, o *observation) error {
+	if !o.mayHaveOIDCProvider() || o.isUnreadable(topology.KindIAMRole) {
 		return nil
 	}
 	pages := iam.NewListRolesPaginator(o.clients.IAM, &iam.ListRolesInput{MaxItems: page1000})
 	roles, err := awsapi.All(ctx, pages, func(p *iam.ListRolesOutput) []iamtypes.Role { return p.Roles })
 	for _, r := range roles {
 		name := aws.ToString(r.RoleName)
-		if accountRole(name, o.scope.Cluster) && !slices.Contains(o.roleNames(), name) {
-			o.strayRoles.names = append(o.strayRoles.names, name)
+		if isServiceAccountRole(name, o.scope.Cluster) && !slices.Contains(o.roleNames(), name) {
+			o.orphanedRoles.names = append(o.orphanedRoles.names, name)
 		}
 	}
 	return err
 }
 
-// accountRole tells whether a role's name is one that kops gives to the role of a
-// service account of the cluster; see [topology.IAMName]. A name that was cut
-// short need only begin like it: the tags tell the rest.
-func accountRole(name, cluster string) bool {
+// isServiceAccountRole reports whether name has the form that kops uses for the cluster's service account roles; see
+// [topology.IAMName]. For a truncated name, a matching prefix is enough, because the role's tags are checked later.
+func isServiceAccountRole(name, cluster string) bool {
 	_, owner, ok := strings.Cut(name, ".sa.")
 	if !ok || owner == cluster {
 		return ok
 	}
-	cut := strings.LastIndex(owner, "-")
-	return cut >= 0 && topology.IsCutName(name) && strings.HasPrefix(cluster, owner[:cut])
+	hashStart := strings.LastIndex(owner, "-")
+	return hashStart >= 0 && topology.IsCutName(name) && strings.HasPrefix(cluster, owner[:hashStart])
 }
 
-func observeStrayRoles(ctx context.Context, o *observation) (err error) {
-	o.strayRoles.found, err = existing(ctx, o.strayRoles.names, o.role)
+func observeOrphanedRoles(ctx context.Context, o *observation) (err error) {
+	o.orphanedRoles.found, err = fetchExisting(ctx, o.orphanedRoles.names, o.getRole)
 	return err
 }
 
-func convertStrayRoles(o *observation) {
-	for _, r := range o.strayRoles.found {
-		if o.owns(iamTags(r.Tags)) {
+func convertOrphanedRoles(o *observation) {
+	for _, r := range o.orphanedRoles.found {
+		if o.hasOwnershipTags(iamTags(r.Tags)) {
 			o.addRole(r)
 		}
 	}
 }
 
-func (o *observation) role(ctx context.Context, name string) (*iamtypes.Role, error) {
+func (o *observation) getRole(ctx context.Context, name string) (*iamtypes.Role, error) {
 	out, err := o.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &name})
 	if err != nil {
 		return nil, err

@@ -11,56 +11,55 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ours asks EC2 for the cluster's own resources: kops writes both tags on each, while
-// the controllers inside Kubernetes write only one of them on most of theirs.
-func (o *observation) ours() []ec2types.Filter {
+// ownershipFilters returns the EC2 filters for the resources that the cluster owns. They require both ownership tags, because
+// kops sets both, while Kubernetes controllers set only one on most of their resources.
+func (o *observation) ownershipFilters() []ec2types.Filter {
 	return []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, o.scope.Cluster),
 		awsapi.Filter("tag:"+topology.OwnershipTag(o.scope.Cluster), string(topology.Owned)),
 	}
 }
 
-// lookups are the filters of the calls that find a kind's resources: one call for our
-// own, and one more if the manifest gives some by id. A filter, unlike a list of ids,
-// is not an error when an id is gone.
-func (o *observation) lookups(kind topology.Kind, idFilter string) [][]ec2types.Filter {
-	lookups := [][]ec2types.Filter{o.ours()}
+// filterSets returns the filters for each call needed to find a kind's resources: one for the owned resources, and one more if
+// the manifest has shared ones. Shared resources are selected with the filter idFilter, because a list of IDs would fail the
+// call if one of them did not exist.
+func (o *observation) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
+	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	if ids := o.shared[kind]; len(ids) > 0 {
 		lookups = append(lookups, []ec2types.Filter{awsapi.Filter(idFilter, ids...)})
 	}
 	return lookups
 }
 
-// owns reports whether the tags say that something is the cluster's own.
-func (o *observation) owns(tags topology.Tags) bool {
+// hasOwnershipTags reports whether tags include both tags that mark a resource as owned by the cluster.
+func (o *observation) hasOwnershipTags(tags topology.Tags) bool {
 	return tags.Has(topology.Tags{
 		topology.TagCluster:                    o.scope.Cluster,
 		topology.OwnershipTag(o.scope.Cluster): string(topology.Owned),
 	})
 }
 
-// candidate is something found in AWS that may be a resource of the cluster.
+// A candidate is an AWS resource that may belong to the cluster.
 type candidate struct {
 	kind    topology.Kind
 	id      string
 	tags    topology.Tags
-	created time.Time // zero where AWS does not tell
+	created time.Time // zero if AWS does not report it
 }
 
-// identity is what a resource is called, and whose it is.
+// An identity is the name and ownership of a resource in the topology.
 type identity struct {
 	name  string
 	owner topology.Ownership
 }
 
-// identify tells the identity of a candidate. It is ok if the manifest gives it by
-// id, or if it carries the cluster's tags and a name; something of ours without a
-// name is left over.
-func (o *observation) identify(c candidate) (who identity, ok bool) {
+// identifyResource returns the identity of a candidate. ok is true if the candidate is shared, or has the ownership tags and a
+// Name tag. An owned candidate without a Name tag is recorded as a leftover.
+func (o *observation) identifyResource(c candidate) (ident identity, ok bool) {
 	switch {
 	case o.isShared(c.kind, c.id):
 		return identity{c.id, topology.Shared}, true
-	case !o.owns(c.tags):
+	case !o.hasOwnershipTags(c.tags):
 		return identity{}, false
 	case c.tags[topology.TagName] == "":
 		o.addLeftover(c, "it has no Name tag")
@@ -69,22 +68,23 @@ func (o *observation) identify(c candidate) (who identity, ok bool) {
 	return identity{c.tags[topology.TagName], topology.Owned}, true
 }
 
-// identifyBy is [observation.identify] for what a manifest may give by something else than its id.
-func (o *observation) identifyBy(given *string, c candidate) (who identity, ok bool) {
-	if name := aws.ToString(given); o.isShared(c.kind, name) {
+// identifyByKey is like [observation.identifyResource] for resources that a manifest can share by a key other than their ID,
+// such as a public IP or a VPC ID.
+func (o *observation) identifyByKey(key *string, c candidate) (ident identity, ok bool) {
+	if name := aws.ToString(key); o.isShared(c.kind, name) {
 		return identity{name, topology.Shared}, true
 	}
-	return o.identify(c)
+	return o.identifyResource(c)
 }
 
-// addLeftover notes something of ours that is no resource of the topology.
+// addLeftover records a candidate that is not added to the topology, with the reason.
 func (o *observation) addLeftover(c candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
 		Kind: c.kind, ID: c.id, Name: c.tags[topology.TagName], Tags: c.tags, Created: c.created, Reason: reason,
 	})
 }
 
-// lack notes what an operator must repair before the manifest can be followed.
-func (o *observation) lack(ref topology.Ref, reason condition.Condition) {
-	o.lacking = append(o.lacking, Lack{ref, reason})
+// addUnmetPrerequisite records a problem that an operator must fix before the manifest can be applied.
+func (o *observation) addUnmetPrerequisite(ref topology.Ref, reason condition.Condition) {
+	o.unmetPrerequisites = append(o.unmetPrerequisites, Lack{ref, reason})
 }

@@ -12,9 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// queueAnswers are about the one queue that a cluster may have. SQS cannot be searched
-// by tag.
-type queueAnswers struct {
+// queueResponses describes the cluster's only queue. It is read by name, because SQS cannot filter by tag.
+type queueResponses struct {
 	url        string // empty if there is none
 	attributes map[string]string
 	tags       map[string]string
@@ -32,7 +31,8 @@ func observeQueues(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// observeQueueAttributes takes a queue that vanished meanwhile for none.
+// observeQueueAttributes reads the queue's attributes and tags. It is not an error if the queue was deleted since the previous
+// round.
 func observeQueueAttributes(ctx context.Context, o *observation) error {
 	if o.queues.url == "" {
 		return nil
@@ -58,7 +58,7 @@ func observeQueueAttributes(ctx context.Context, o *observation) error {
 	return err
 }
 
-// queueARN is empty if there is no queue.
+// queueARN returns the ARN of the cluster's queue, or "" if there is none.
 func (o *observation) queueARN() string {
 	return o.queues.attributes[string(sqstypes.QueueAttributeNameQueueArn)]
 }
@@ -70,18 +70,18 @@ func convertQueues(o *observation) {
 	}
 	name := topology.TerminationQueueName(o.scope.Cluster)
 	tags := sqsTags(o.queues.tags)
-	if !o.owns(tags) {
-		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, foreignName)
+	if !o.hasOwnershipTags(tags) {
+		o.addLeftover(candidate{kind: topology.KindQueue, id: arn, tags: tags}, reasonUntagged)
 		return
 	}
 	retention, err := strconv.Atoi(o.queues.attributes[string(sqstypes.QueueAttributeNameMessageRetentionPeriod)])
-	o.unreadable("the retention of "+name, err)
+	o.recordParseError("the retention of "+name, err)
 	policy, err := queuePolicy(o.queues.attributes[string(sqstypes.QueueAttributeNamePolicy)], name, topology.AccountOf(arn))
-	o.unreadable("the policy of "+name, err)
-	o.add(arn, topology.Queue{Name: name, Retention: retention, Policy: policy, Tags: tags, Ownership: topology.Owned})
+	o.recordParseError("the policy of "+name, err)
+	o.addResource(arn, topology.Queue{Name: name, Retention: retention, Policy: policy, Tags: tags, Ownership: topology.Owned})
 }
 
-// queuePolicy is empty for a queue that has none.
+// queuePolicy returns a queue's policy in canonical form without the account ID, or "" if the queue has no policy.
 func queuePolicy(policy, queue, account string) (string, error) {
 	if policy == "" {
 		return "", nil

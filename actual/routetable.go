@@ -12,7 +12,7 @@ import (
 )
 
 func observeRouteTables(ctx context.Context, o *observation) (err error) {
-	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: o.ours(), MaxResults: page100})
+	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: o.ownershipFilters(), MaxResults: page100})
 	o.routeTables, err = awsapi.All(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
 	return err
 }
@@ -21,39 +21,39 @@ func convertRouteTables(o *observation) {
 	for _, t := range o.routeTables {
 		id := aws.ToString(t.RouteTableId)
 		tags := ec2Tags(t.Tags)
-		who, ok := o.identify(candidate{kind: topology.KindRouteTable, id: id, tags: tags})
+		ident, ok := o.identifyResource(candidate{kind: topology.KindRouteTable, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		o.add(id, topology.RouteTable{
-			Name: who.name, VPC: o.ref(t.VpcId), Routes: o.routes(id, t.Routes), Subnets: o.associated(t), Tags: tags, Ownership: who.owner,
+		o.addResource(id, topology.RouteTable{
+			Name: ident.name, VPC: o.refByID(t.VpcId), Routes: o.convertRoutes(id, t.Routes), Subnets: o.associatedSubnets(t), Tags: tags, Ownership: ident.owner,
 		})
 	}
 }
 
-// routes are those that were added explicitly: not the local ones, nor what a virtual private
-// gateway propagates. Routes to prefix lists belong to gateway endpoints.
-func (o *observation) routes(table string, list []ec2types.Route) []topology.Route {
+// convertRoutes converts the explicitly added routes of a table. It skips local routes, routes propagated by a virtual private
+// gateway, and routes to prefix lists, which belong to gateway endpoints.
+func (o *observation) convertRoutes(table string, list []ec2types.Route) []topology.Route {
 	var routes []topology.Route
 	for _, r := range list {
 		if aws.ToString(r.GatewayId) == "local" || r.Origin == ec2types.RouteOriginEnableVgwRoutePropagation || r.DestinationPrefixListId != nil {
 			continue
 		}
-		destination := o.prefix(table, either(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
-		routes = append(routes, topology.Route{Destination: destination, Target: o.ref(routeTarget(r))})
+		destination := o.parseCIDR(table, firstNonEmpty(r.DestinationCidrBlock, r.DestinationIpv6CidrBlock))
+		routes = append(routes, topology.Route{Destination: destination, Target: o.refByID(routeTarget(r))})
 	}
 	return topology.SortRoutes(routes)
 }
 
-// routeTarget is where a route leads. A route to an instance also names the instance's
-// interface, so the order matters.
+// routeTarget returns the ID of a route's target. The order matters, because a route to an instance also has the ID of the
+// instance's network interface.
 func routeTarget(r ec2types.Route) *string {
-	return either(r.GatewayId, r.NatGatewayId, r.TransitGatewayId, r.EgressOnlyInternetGatewayId, r.VpcPeeringConnectionId,
+	return firstNonEmpty(r.GatewayId, r.NatGatewayId, r.TransitGatewayId, r.EgressOnlyInternetGatewayId, r.VpcPeeringConnectionId,
 		r.InstanceId, r.NetworkInterfaceId, r.LocalGatewayId, r.CarrierGatewayId, r.CoreNetworkArn)
 }
 
-// either is the first text that is not empty.
-func either(texts ...*string) *string {
+// firstNonEmpty returns the first string that is neither nil nor empty, or nil.
+func firstNonEmpty(texts ...*string) *string {
 	for _, t := range texts {
 		if aws.ToString(t) != "" {
 			return t
@@ -62,16 +62,17 @@ func either(texts ...*string) *string {
 	return nil
 }
 
-// associated are the subnets that use the table. The main association, with no subnet,
-// is not among them.
-func (o *observation) associated(t ec2types.RouteTable) []topology.Ref {
+// associatedSubnets returns the subnets that are associated, or being associated, with a route table. It skips the main
+// association, which has no subnet.
+func (o *observation) associatedSubnets(t ec2types.RouteTable) []topology.Ref {
 	var subnets []topology.Ref
 	for _, a := range t.Associations {
-		if a.SubnetId == nil || a.AssociationState != nil && a.AssociationState.State != ec2types.RouteTableAssociationStateCodeAssociated &&
-			a.AssociationState.State != ec2types.RouteTableAssociationStateCodeAssociating {
-			continue
+		isActive := a.AssociationState == nil ||
+			a.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociated ||
+			a.AssociationState.State == ec2types.RouteTableAssociationStateCodeAssociating
+		if a.SubnetId != nil && isActive {
+			subnets = append(subnets, o.refByID(a.SubnetId))
 		}
-		subnets = append(subnets, o.ref(a.SubnetId))
 	}
 	return topology.SortRefs(subnets)
 }

@@ -12,26 +12,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// scaledGroups are the names of the groups that have, or may have, policies and
-// scheduled actions of ours: AWS has no call for several groups at once, and most
-// groups have none.
-func (o *observation) scaledGroups() []*string { return o.groupsWith(topology.TagScaling) }
+// scaledGroups returns the names of the groups that may have scaling policies or scheduled actions from Quorate. Only these
+// groups are read, because AWS needs one call per group and most groups have none.
+func (o *observation) scaledGroups() []*string { return o.groupNamesWithTag(topology.TagScaling) }
 
 func observeScalingPolicies(ctx context.Context, o *observation) error {
-	answers, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
+	responses, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
 		pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{AutoScalingGroupName: group, MaxRecords: page100})
 		return awsapi.All(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
 	}))
-	o.policies = slices.Concat(answers...)
+	o.scalingPolicies = slices.Concat(responses...)
 	return err
 }
 
-// convertScalingPolicies takes the policies with our names. Those that users and other
-// tools put on our groups are theirs.
+// convertScalingPolicies only adds policies with one of Quorate's names. Policies added by users or other tools are ignored.
 func convertScalingPolicies(o *observation) {
-	for _, p := range o.policies {
+	for _, p := range o.scalingPolicies {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(p.AutoScalingGroupName)}
-		if _, ours := o.resources[group]; !ours || !topology.IsScalingName(aws.ToString(p.PolicyName)) {
+		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(p.PolicyName)) {
 			continue
 		}
 		policy := topology.ScalingPolicy{
@@ -43,12 +41,12 @@ func convertScalingPolicies(o *observation) {
 			policy.ScaleIn = !aws.ToBool(tracking.DisableScaleIn)
 			policy.Metric = trackedMetric(tracking)
 		}
-		o.add(policy.Ref().Name, policy)
+		o.addResource(policy.Ref().Name, policy)
 	}
 }
 
-// trackedMetric names a custom metric by a word that no
-// manifest has.
+// trackedMetric returns the name of the predefined metric that a policy tracks. For a custom metric it returns "customized",
+// which never matches a manifest.
 func trackedMetric(t *asgtypes.TargetTrackingConfiguration) string {
 	if t.PredefinedMetricSpecification == nil {
 		return "customized"

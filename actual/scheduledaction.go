@@ -14,48 +14,48 @@ import (
 )
 
 func observeScheduledActions(ctx context.Context, o *observation) error {
-	answers, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScheduledUpdateGroupAction, error) {
+	responses, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScheduledUpdateGroupAction, error) {
 		in := &autoscaling.DescribeScheduledActionsInput{AutoScalingGroupName: group, MaxRecords: page100}
 		return awsapi.All(ctx, autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, in), func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
 			return p.ScheduledUpdateGroupActions
 		})
 	}))
-	o.schedule = slices.Concat(answers...)
+	o.scheduledActions = slices.Concat(responses...)
 	return err
 }
 
-// convertScheduledActions takes the actions with our names, as convertScalingPolicies
-// does. When an action began is no matter: AWS sets it to the next time by itself.
+// convertScheduledActions only adds actions with one of Quorate's names. It ignores the start time, because AWS advances that
+// to the next occurrence.
 func convertScheduledActions(o *observation) {
-	for _, a := range o.schedule {
+	for _, a := range o.scheduledActions {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}
-		if _, ours := o.resources[group]; !ours || !topology.IsScalingName(aws.ToString(a.ScheduledActionName)) {
+		if _, inTopology := o.resources[group]; !inTopology || !topology.IsScalingName(aws.ToString(a.ScheduledActionName)) {
 			continue
 		}
 		action := topology.ScheduledAction{
-			Name: aws.ToString(a.ScheduledActionName), Group: group, Recurrence: aws.ToString(a.Recurrence), TimeZone: timeZone(a.TimeZone),
+			Name: aws.ToString(a.ScheduledActionName), Group: group, Recurrence: aws.ToString(a.Recurrence), TimeZone: normalizeTimeZone(a.TimeZone),
 			Min: intOr(a.MinSize, topology.KeepDesired), Max: intOr(a.MaxSize, topology.KeepDesired),
 			Desired: intOr(a.DesiredCapacity, topology.KeepDesired), Ownership: topology.Owned,
 		}
 		if a.EndTime != nil {
 			action.End = a.EndTime.UTC().Format(time.RFC3339)
 		}
-		o.add(action.Ref().Name, action)
+		o.addResource(action.Ref().Name, action)
 	}
 }
 
-// timeZone leaves out the time zone that is meant where none is named.
-func timeZone(zone *string) string {
+// normalizeTimeZone returns the name of a time zone, or "" for UTC, which is the default.
+func normalizeTimeZone(zone *string) string {
 	if name := aws.ToString(zone); name != "UTC" && name != "Etc/UTC" {
 		return name
 	}
 	return ""
 }
 
-// intOr is a number that AWS may leave out, where zero means something else.
-func intOr(n *int32, absent int) int {
+// intOr returns *n, or fallback if n is nil. It is for optional fields in which zero is a meaningful value.
+func intOr(n *int32, fallback int) int {
 	if n == nil {
-		return absent
+		return fallback
 	}
 	return int(*n)
 }

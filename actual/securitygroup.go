@@ -13,7 +13,7 @@ import (
 )
 
 func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
-	o.securityGroups, err = union(o.lookups(topology.KindSecurityGroup, "group-id"), func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
+	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"), func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
 		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.All(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	}, func(found ec2types.SecurityGroup) *string { return found.GroupId })
@@ -25,25 +25,24 @@ func convertSecurityGroups(o *observation) {
 		id := aws.ToString(g.GroupId)
 		tags := ec2Tags(g.Tags)
 		found := candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}
-		who, ok := o.identify(found)
+		ident, ok := o.identifyResource(found)
 		if !ok {
 			continue
 		}
-		// Controllers inside Kubernetes make groups with the cluster's tags too, but
-		// only kops writes the group's name into its Name tag.
-		if name := aws.ToString(g.GroupName); who.owner == topology.Owned && name != who.name {
+		// Kubernetes controllers also create groups with the cluster's tags, but only kops sets the Name tag to the group name.
+		if name := aws.ToString(g.GroupName); ident.owner == topology.Owned && name != ident.name {
 			o.addLeftover(found, fmt.Sprintf("the group is named %q, unlike its Name tag", name))
 			continue
 		}
 		description := aws.ToString(g.Description)
-		if who.owner == topology.Shared {
-			description = "" // the words of those whose group it is; no manifest has them
+		if ident.owner == topology.Shared {
+			description = "" // chosen by the group's owner, and not in the manifest
 		}
 		network := tags[topology.TagNetwork]
 		delete(tags, topology.TagNetwork)
 		if applied := awsapi.TagOf(g.Tags, topology.TagApplied); applied != "" {
-			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: who.name}] = applied
+			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: ident.name}] = applied
 		}
-		o.add(id, topology.SecurityGroup{Name: who.name, Description: description, VPC: o.ref(g.VpcId), Network: network, Tags: tags, Ownership: who.owner})
+		o.addResource(id, topology.SecurityGroup{Name: ident.name, Description: description, VPC: o.refByID(g.VpcId), Network: network, Tags: tags, Ownership: ident.owner})
 	}
 }

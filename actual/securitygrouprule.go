@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeSecurityGroupRules asks by group and not by tag: kops leaves some rules without
-// tags, and users write others.
+// observeSecurityGroupRules filters by group rather than by tag, because kops leaves some rules untagged and users add their
+// own.
 func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) {
 	groups := awsapi.Texts(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
 	if len(groups) == 0 {
@@ -31,14 +31,14 @@ func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) 
 func convertSecurityGroupRules(o *observation) {
 	for _, r := range o.rules {
 		id := aws.ToString(r.SecurityGroupRuleId)
-		group := o.ref(r.GroupId)
+		group := o.refByID(r.GroupId)
 		if group.Kind == topology.KindGiven {
-			continue // the rule of a group that was left over
+			continue // its group is a leftover
 		}
 		rule := topology.SecurityGroupRule{
 			Group:      group,
 			Direction:  topology.Ingress,
-			Protocol:   protocol(aws.ToString(r.IpProtocol)),
+			Protocol:   protocolName(aws.ToString(r.IpProtocol)),
 			PrefixList: aws.ToString(r.PrefixListId),
 			Tags:       ec2Tags(r.Tags),
 		}
@@ -46,26 +46,27 @@ func convertSecurityGroupRules(o *observation) {
 			rule.Direction = topology.Egress
 		}
 		if r.ReferencedGroupInfo != nil {
-			rule.Peer = o.ref(r.ReferencedGroupInfo.GroupId)
+			rule.Peer = o.refByID(r.ReferencedGroupInfo.GroupId)
 		}
-		rule.CIDR = o.prefix(id, either(r.CidrIpv4, r.CidrIpv6))
-		rule.FromPort, rule.ToPort = ports(rule.Protocol, r)
+		rule.CIDR = o.parseCIDR(id, firstNonEmpty(r.CidrIpv4, r.CidrIpv6))
+		rule.FromPort, rule.ToPort = portRange(rule.Protocol, r)
 		rule.Ownership = topology.Shared
-		if topology.Owner(o.resources[group]) == topology.Owned || o.owns(rule.Tags) { // diff finds out who added it
+		if topology.Owner(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // diff finds out who added it
 			rule.Ownership = topology.Owned
 		}
-		o.add(id, rule)
+		o.addResource(id, rule)
 	}
 }
 
-// protocol is AWS's word for the protocols that have one.
-func protocol(number string) string {
+// protocolName returns AWS's name for an IP protocol number, or the input if it has none.
+func protocolName(number string) string {
 	names := map[string]string{"1": "icmp", "6": "tcp", "17": "udp", "58": "icmpv6"}
 	return cmp.Or(names[number], number)
 }
 
-// ports are -1 where the protocol has none, whatever was sent when the rule was made.
-func ports(protocol string, r ec2types.SecurityGroupRule) (from, to int) {
+// portRange returns a rule's ports. It returns -1, -1 for a protocol without ports, regardless of the values that the rule was
+// created with.
+func portRange(protocol string, r ec2types.SecurityGroupRule) (from, to int) {
 	switch protocol {
 	case "tcp", "udp", "icmp", "icmpv6":
 		if r.FromPort != nil && r.ToPort != nil {

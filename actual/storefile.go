@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// EtcdCreated reports that etcd-manager has created the etcd cluster whose backups are at a URL.
+// EtcdCreated reports whether etcd-manager has created the etcd cluster whose backup store is at the URL backups.
 func EtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (bool, error) {
 	store, err := stores.Open(ctx, backups)
 	if err != nil {
@@ -26,61 +26,65 @@ func EtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (
 	return err == nil, err
 }
 
-// Store adds to a state what the kops state store has of the cluster, whose folder is at base. It costs two lists, one
-// check for each wanted file that is among the backups or elsewhere, and one read for each file that differs from the
-// wanted one. Secrets are never opened, and the copy of one in Cilium's addon is dropped as it is read.
+// Store returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's
+// folder. It makes two list calls, one stat for each desired file that the lists do not cover, and one read for each file that
+// differs from the desired content. It never reads secrets, and removes the IPsec keys from the Cilium addon after reading it.
 func Store(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
-	l := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, texts: map[string]string{}}
+	s := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, contents: map[string]string{}}
 	var err error
-	if l.home, err = stores.Open(ctx, base); err == nil {
-		err = errors.Join(l.list(ctx), l.observeElsewhere(ctx))
+	s.clusterStore, err = stores.Open(ctx, base)
+	if err == nil {
+		err = errors.Join(s.listObjects(ctx), s.statUnlisted(ctx))
 	}
 	if err == nil {
-		err = l.read(ctx)
+		err = s.readContents(ctx)
 	}
 	if err != nil {
 		return State{}, fmt.Errorf("observe the state store: %w", err)
 	}
-	return l.added(base)
+	return s.buildState(base)
 }
 
-// storeObserver is one check of a state store.
+// A storeObserver is the working state of one call to [Store].
 type storeObserver struct {
-	stores kopsstore.Opener
-	home   kopsstore.Store
-	want   topology.Topology
-	state  State
-	// found are the objects, and texts what is in those that are wanted, both by the paths of the topology.
-	found map[string]kopsstore.Object
-	texts map[string]string
+	stores       kopsstore.Opener
+	clusterStore kopsstore.Store
+	want         topology.Topology
+	state        State
+	// found has the metadata of the existing objects, and contents has the content of the relevant ones. Both are keyed by the
+	// path used in the topology.
+	found    map[string]kopsstore.Object
+	contents map[string]string
 }
 
-func (l *storeObserver) list(ctx context.Context) error {
-	type span struct{ prefix, after string }
-	lists, err := awsapi.Each(ctx, []span{{kopsstore.AddonsFolder, ""}, {"", kopsstore.AfterBackups}}, func(ctx context.Context, s span) ([]kopsstore.Object, error) {
-		return l.home.Objects(ctx, s.prefix, s.after)
+// listObjects lists the cluster's folder in two ranges, to skip the backups that sort between them.
+func (s *storeObserver) listObjects(ctx context.Context) error {
+	type keyRange struct{ prefix, after string }
+	ranges := []keyRange{{kopsstore.AddonsFolder, ""}, {"", kopsstore.AfterBackups}}
+	lists, err := awsapi.Each(ctx, ranges, func(ctx context.Context, r keyRange) ([]kopsstore.Object, error) {
+		return s.clusterStore.Objects(ctx, r.prefix, r.after)
 	})
 	for _, o := range slices.Concat(lists...) {
-		l.found[o.Key] = o
+		s.found[o.Key] = o
 	}
 	return err
 }
 
-// listed reports whether the lists would have shown a file.
-func listed(path string) bool {
+// isListed reports whether [storeObserver.listObjects] covers a path.
+func isListed(path string) bool {
 	return !strings.Contains(path, "://") && (strings.HasPrefix(path, kopsstore.AddonsFolder) || path > kopsstore.AfterBackups)
 }
 
-// observeElsewhere checks wanted files one by one that the lists leave out.
-func (l *storeObserver) observeElsewhere(ctx context.Context) error {
+// statUnlisted reads the metadata of each desired file that [storeObserver.listObjects] does not cover.
+func (s *storeObserver) statUnlisted(ctx context.Context) error {
 	var paths []string
-	for _, f := range topology.Of[topology.StoreFile](l.want) {
-		if !listed(f.Path) {
+	for _, f := range topology.Of[topology.StoreFile](s.want) {
+		if !isListed(f.Path) {
 			paths = append(paths, f.Path)
 		}
 	}
 	objects, err := awsapi.Each(ctx, paths, func(ctx context.Context, path string) (*kopsstore.Object, error) {
-		store, key, err := kopsstore.Place(ctx, l.stores, l.home, path)
+		store, key, err := kopsstore.Place(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
 			return nil, err
 		}
@@ -92,85 +96,87 @@ func (l *storeObserver) observeElsewhere(ctx context.Context) error {
 	})
 	for i, o := range objects {
 		if o != nil {
-			l.found[paths[i]] = *o
+			s.found[paths[i]] = *o
 		}
 	}
 	return err
 }
 
-// read opens the wanted files that are there with another content.
-func (l *storeObserver) read(ctx context.Context) error {
+// readContents fills in contents. It only downloads a file if its digest differs from that of the desired content.
+func (s *storeObserver) readContents(ctx context.Context) error {
 	wanted := map[string]string{}
-	for _, f := range topology.Of[topology.StoreFile](l.want) {
+	for _, f := range topology.Of[topology.StoreFile](s.want) {
 		if f.Pending == "" {
 			wanted[f.Path] = f.Content
 		}
 	}
-	for _, g := range topology.Of[topology.AutoScalingGroup](l.want) {
+	for _, g := range topology.Of[topology.AutoScalingGroup](s.want) {
 		for _, f := range g.BootFiles {
 			wanted[f.Path] = f.Content
 		}
 	}
-	for path := range l.found {
+	for path := range s.found {
 		if _, known := wanted[path]; !known && strings.HasPrefix(path, groupFolder) && len(wanted) > 0 {
-			wanted[path] = "" // the group's manifest tells which resources it owns
+			wanted[path] = "" // read the manifest of a removed group, which shows the resources that it owns
 		}
 	}
-	var differ []string
+	var changed []string
 	for _, path := range slices.Sorted(maps.Keys(wanted)) {
-		switch object, there := l.found[path]; {
-		case !there:
+		switch object, exists := s.found[path]; {
+		case !exists:
 		case object.Digest == kopsstore.DigestOf([]byte(wanted[path])):
-			l.texts[path] = wanted[path]
+			s.contents[path] = wanted[path]
 		default:
-			differ = append(differ, path)
+			changed = append(changed, path)
 		}
 	}
-	texts, err := byKey(ctx, differ, func(ctx context.Context, path string) (string, error) {
-		store, key, err := kopsstore.Place(ctx, l.stores, l.home, path)
+	texts, err := fetchByKey(ctx, changed, func(ctx context.Context, path string) (string, error) {
+		store, key, err := kopsstore.Place(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
 			return "", err
 		}
 		text, err := store.Read(ctx, key)
 		return string(text), err
 	})
-	maps.Copy(l.texts, texts)
-	l.hideIPsecKeys()
+	maps.Copy(s.contents, texts)
+	s.hideIPsecKeys()
 	return err
 }
 
-// hideIPsecKeys takes the keys out of Cilium's addon before anything else sees it. That they were replaced in their secret
-// is told by the times of the two files, or by a channel that has the hash of other keys.
-func (l *storeObserver) hideIPsecKeys() {
-	for path, addon := range l.texts {
+// hideIPsecKeys replaces the IPsec keys in the Cilium addon with a placeholder before any other code sees them. If the keys are
+// outdated, it uses a different placeholder, so that the plan rewrites the addon. The keys are outdated if the secret is newer
+// than the addon, or if the channel does not have the addon's hash.
+func (s *storeObserver) hideIPsecKeys() {
+	for path, addon := range s.contents {
 		if !strings.HasPrefix(path, topology.CiliumFolder) {
 			continue
 		}
 		keys := topology.NoIPsecKeys
-		channel := l.texts[topology.Channel]
-		if l.found[topology.CiliumPassword].Changed.After(l.found[path].Changed) || topology.WithIPsecKeys(channel, addon, keys) == channel {
+		channel := s.contents[topology.Channel]
+		isSecretNewer := s.found[topology.CiliumPassword].Changed.After(s.found[path].Changed)
+		if isSecretNewer || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
-		l.texts[path] = topology.WithIPsecKeys(addon, addon, keys)
-		l.texts[topology.Channel] = topology.WithIPsecKeys(channel, addon, keys)
+		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)
+		s.contents[topology.Channel] = topology.WithIPsecKeys(channel, addon, keys)
 	}
 }
 
-// added is the state with everything that was found.
-func (l *storeObserver) added(base string) (State, error) {
-	resources := append(l.storeSecrets(), l.storeFiles()...)
-	for _, r := range l.state.Topology.All() {
+// buildState returns a copy of the AWS state with the observed files and secrets added.
+func (s *storeObserver) buildState(base string) (State, error) {
+	resources := append(s.storeSecrets(), s.storeFiles()...)
+	for _, r := range s.state.Topology.All() {
 		if group, ok := r.(topology.AutoScalingGroup); ok {
-			r = l.booting(group)
+			r = s.withBootFiles(group)
 		}
 		resources = append(resources, r)
 	}
-	state := l.state
+	state := s.state
 	var err error
 	if state.Topology, err = topology.New(resources...); err != nil {
 		return State{}, fmt.Errorf("the state store does not fit: %w", err)
 	}
-	state.Instances = l.versions(state)
+	state.Instances = s.withKubernetesVersions(state)
 	state.Bindings = state.Bindings.Clone()
 	state.Bindings[topology.Ref{Kind: topology.KindStateStore}] = base
 	for ref := range state.Topology.All() {
@@ -181,35 +187,37 @@ func (l *storeObserver) added(base string) (State, error) {
 	return state, nil
 }
 
-// groupFolder has what kops knows of each instance group. It is the only one from which kops removes files, when a
-// group is deleted: what is left elsewhere is read by nothing.
+// groupFolder has the manifest of each instance group. It is the only folder from which kops deletes files, which it does when
+// a group is deleted. Stale files in other folders are never read.
 const groupFolder = "instancegroup/"
 
-func (l *storeObserver) storeFiles() []topology.Resource {
+// storeFiles returns the desired files that exist. If any instance group manifest is desired, it also returns those that are no
+// longer desired.
+func (s *storeObserver) storeFiles() []topology.Resource {
 	var found []topology.Resource
 	wanted := map[string]bool{}
 	wantsGroups := false
-	for _, f := range topology.Of[topology.StoreFile](l.want) {
+	for _, f := range topology.Of[topology.StoreFile](s.want) {
 		wanted[f.Path] = true
 		wantsGroups = wantsGroups || strings.HasPrefix(f.Path, groupFolder)
-		if _, there := l.found[f.Path]; there {
-			found = append(found, topology.StoreFile{Path: f.Path, Content: l.texts[f.Path], Ownership: topology.Owned})
+		if _, exists := s.found[f.Path]; exists {
+			found = append(found, topology.StoreFile{Path: f.Path, Content: s.contents[f.Path], Ownership: topology.Owned})
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(l.found)) {
+	for _, path := range slices.Sorted(maps.Keys(s.found)) {
 		if strings.HasPrefix(path, groupFolder) && !wanted[path] && wantsGroups {
-			found = append(found, topology.StoreFile{Path: path, Content: l.texts[path], Ownership: topology.Owned})
+			found = append(found, topology.StoreFile{Path: path, Content: s.contents[path], Ownership: topology.Owned})
 		}
 	}
 	return found
 }
 
-// booting adds to a group what its instances boot from. The files of another template version, which a roll that
-// was cut off can leave, do not tell what runs.
-func (l *storeObserver) booting(group topology.AutoScalingGroup) topology.AutoScalingGroup {
-	wanted, _ := topology.Find[topology.AutoScalingGroup](l.want, group.Ref())
+// withBootFiles returns the group with its boot files and Kubernetes version set. The version is only set if the files match
+// the group's user data, because an interrupted rollout can leave the files of a different template version.
+func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.AutoScalingGroup {
+	wanted, _ := topology.Find[topology.AutoScalingGroup](s.want, group.Ref())
 	for _, f := range wanted.BootFiles {
-		if text, there := l.texts[f.Path]; there {
+		if text, exists := s.contents[f.Path]; exists {
 			group.BootFiles = append(group.BootFiles, topology.BootFile{Path: f.Path, Content: text})
 		}
 	}
@@ -219,8 +227,9 @@ func (l *storeObserver) booting(group topology.AutoScalingGroup) topology.AutoSc
 	return group
 }
 
-// versions adds to instances of the version that their group is pinned to what they run.
-func (l *storeObserver) versions(state State) []topology.Instance {
+// withKubernetesVersions returns the instances of state. An instance that was launched from its group's current template
+// version gets the group's Kubernetes version.
+func (s *storeObserver) withKubernetesVersions(state State) []topology.Instance {
 	instances := slices.Clone(state.Instances)
 	for i, m := range instances {
 		group, _ := topology.Find[topology.AutoScalingGroup](state.Topology, m.Group)
@@ -231,8 +240,8 @@ func (l *storeObserver) versions(state State) []topology.Instance {
 	return instances
 }
 
-// ImageFiles are the files of a store in which kops names container images, the oldest first. others are the objects of the
-// cluster's folder that come after its addons. It costs a list, and a read of each file that is not cached.
+// ImageFiles returns the state store files in which kops refers to container images, oldest first. others are the already
+// listed objects that sort after the addons folder. It makes one list call, and one read for each file that is not cached.
 func ImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
 	files, err := store.Objects(ctx, kopsstore.AddonsFolder, "")
 	if err != nil {

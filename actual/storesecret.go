@@ -6,11 +6,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// storeSecrets are the wanted ones that are there. Others are ignored, and none is ever opened.
-func (l *storeObserver) storeSecrets() []topology.Resource {
+// storeSecrets returns the desired secrets that exist. It never reads their content, and ignores all other secrets.
+func (s *storeObserver) storeSecrets() []topology.Resource {
 	var found []topology.Resource
-	for _, secret := range topology.Of[topology.StoreSecret](l.want) {
-		if slices.ContainsFunc(secret.Places(), func(path string) bool { _, there := l.found[path]; return there }) {
+	exists := func(path string) bool {
+		_, ok := s.found[path]
+		return ok
+	}
+	for _, secret := range topology.Of[topology.StoreSecret](s.want) {
+		if slices.ContainsFunc(secret.Places(), exists) {
 			found = append(found, secret)
 		}
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// tagsFrom collects tags without those that AWS writes itself and those by which the service remembers:
-// no manifest can want them.
-func tagsFrom[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
-	tags := topology.Tags(attributesFrom(list, pair))
+// convertTags converts SDK tags to a map. It drops AWS's reserved tags and Quorate's progress marks, which never come from a
+// manifest.
+func convertTags[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
+	tags := topology.Tags(convertAttributes(list, pair))
 	maps.DeleteFunc(tags, func(key, _ string) bool {
 		return strings.HasPrefix(key, topology.TagAWSReserved) || topology.IsMark(key)
 	})
@@ -23,14 +23,14 @@ func tagsFrom[T any](list []T, pair func(T) (key, value *string)) topology.Tags 
 }
 
 func ec2Tags(list []ec2types.Tag) topology.Tags {
-	return tagsFrom(list, func(t ec2types.Tag) (*string, *string) { return t.Key, t.Value })
+	return convertTags(list, func(t ec2types.Tag) (*string, *string) { return t.Key, t.Value })
 }
 
-// sqsTags drops AWS's own from the map that SQS has instead of a list.
+// sqsTags is like [convertTags] for SQS, which returns tags as a map.
 func sqsTags(all map[string]string) topology.Tags {
-	return tagsFrom(slices.Sorted(maps.Keys(all)), func(key string) (*string, *string) { return &key, aws.String(all[key]) })
+	return convertTags(slices.Sorted(maps.Keys(all)), func(key string) (*string, *string) { return &key, aws.String(all[key]) })
 }
 
 func iamTags(list []iamtypes.Tag) topology.Tags {
-	return tagsFrom(list, func(t iamtypes.Tag) (*string, *string) { return t.Key, t.Value })
+	return convertTags(list, func(t iamtypes.Tag) (*string, *string) { return t.Key, t.Value })
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type targetGroupAnswers struct {
+type targetGroupResponses struct {
 	found      []elbtypes.TargetGroup
 	attributes map[string]attributes // by ARN
 }
 
 func observeTargetGroups(ctx context.Context, o *observation) (err error) {
 	o.targetGroups.found, err = listOrDescribe(o, ":targetgroup/", func(arns []string) ([]elbtypes.TargetGroup, error) {
-		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{TargetGroupArns: arns, PageSize: pageUnless(arns)})
+		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{TargetGroupArns: arns, PageSize: elbPageSize(arns)})
 		return awsapi.All(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
 	})
 	return err
@@ -29,30 +29,30 @@ func observeTargetGroups(ctx context.Context, o *observation) (err error) {
 func observeTargetGroupAttributes(ctx context.Context, o *observation) (err error) {
 	var arns []string
 	for _, g := range o.targetGroups.found {
-		if who, _ := o.identifyTargetGroup(g); who.name != "" {
+		if ident, _ := o.identifyTargetGroup(g); ident.name != "" {
 			arns = append(arns, aws.ToString(g.TargetGroupArn))
 		}
 	}
-	o.targetGroups.attributes, err = byKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
+	o.targetGroups.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeTargetGroupAttributes(ctx, &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: &arn})
 		if err != nil {
 			return nil, err
 		}
-		return attributesFrom(out.Attributes, func(a elbtypes.TargetGroupAttribute) (*string, *string) { return a.Key, a.Value }), nil
+		return convertAttributes(out.Attributes, func(a elbtypes.TargetGroupAttribute) (*string, *string) { return a.Key, a.Value }), nil
 	})
 	return err
 }
 
-// identifyTargetGroup is [observation.identify] for target groups. The controllers
-// inside Kubernetes make some with the cluster's tags too, but only kops writes the
-// group's AWS name into its Name tag.
-func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (who identity, reason string) {
+// identifyTargetGroup is like [observation.identifyResource] for target groups. The name is empty if the group is not part of
+// the topology, and reason is set if it is a leftover. Kubernetes controllers also create target groups with the cluster's
+// tags, but only kops sets the Name tag to the group's AWS name.
+func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
 	arn := aws.ToString(g.TargetGroupArn)
 	tags := o.loadBalancers.tags[arn]
 	switch {
 	case o.isShared(topology.KindTargetGroup, arn):
 		return identity{arn, topology.Shared}, ""
-	case !o.owns(tags) || tags[tagService] != "" || tags[topology.TagName] == "":
+	case !o.hasOwnershipTags(tags) || tags[tagService] != "" || tags[topology.TagName] == "":
 		return identity{}, ""
 	case tags[topology.TagName] != aws.ToString(g.TargetGroupName):
 		return identity{}, fmt.Sprintf("the target group is named %q, unlike its Name tag", aws.ToString(g.TargetGroupName))
@@ -64,38 +64,38 @@ func convertTargetGroups(o *observation) {
 	for _, g := range o.targetGroups.found {
 		arn := aws.ToString(g.TargetGroupArn)
 		tags := o.loadBalancers.tags[arn]
-		who, reason := o.identifyTargetGroup(g)
+		ident, reason := o.identifyTargetGroup(g)
 		if reason != "" {
 			o.addLeftover(candidate{kind: topology.KindTargetGroup, id: arn, tags: tags}, reason)
 		}
-		if who.name == "" {
+		if ident.name == "" {
 			continue
 		}
 		group := topology.TargetGroup{
-			Name:                  who.name,
-			VPC:                   o.ref(g.VpcId),
+			Name:                  ident.name,
+			VPC:                   o.refByID(g.VpcId),
 			Port:                  int(aws.ToInt32(g.Port)),
 			Protocol:              string(g.Protocol),
 			HealthProtocol:        string(g.HealthCheckProtocol),
 			HealthInterval:        int(aws.ToInt32(g.HealthCheckIntervalSeconds)),
 			HealthyThreshold:      int(aws.ToInt32(g.HealthyThresholdCount)),
 			UnhealthyThreshold:    int(aws.ToInt32(g.UnhealthyThresholdCount)),
-			DeregistrationDelay:   o.targetGroups.attributes[arn].number("deregistration_delay.timeout_seconds"),
-			ConnectionTermination: o.targetGroups.attributes[arn].flag("deregistration_delay.connection_termination.enabled"),
+			DeregistrationDelay:   o.targetGroups.attributes[arn].intValue("deregistration_delay.timeout_seconds"),
+			ConnectionTermination: o.targetGroups.attributes[arn].boolValue("deregistration_delay.connection_termination.enabled"),
 			Tags:                  tags,
-			Ownership:             who.owner,
+			Ownership:             ident.owner,
 		}
 		if g.HealthCheckProtocol != elbtypes.ProtocolEnumTcp {
 			group.HealthPath = aws.ToString(g.HealthCheckPath)
 		}
-		o.add(arn, group)
+		o.addResource(arn, group)
 	}
 }
 
-// attributes are the settings of a load balancer or target group that ELB tells as text.
+// attributes are the key-value settings of a load balancer or target group.
 type attributes map[string]string
 
-func attributesFrom[T any](list []T, pair func(T) (key, value *string)) attributes {
+func convertAttributes[T any](list []T, pair func(T) (key, value *string)) attributes {
 	a := attributes{}
 	for _, entry := range list {
 		key, value := pair(entry)
@@ -104,9 +104,9 @@ func attributesFrom[T any](list []T, pair func(T) (key, value *string)) attribut
 	return a
 }
 
-func (a attributes) flag(key string) bool { return a[key] == "true" }
+func (a attributes) boolValue(key string) bool { return a[key] == "true" }
 
-func (a attributes) number(key string) int {
+func (a attributes) intValue(key string) int {
 	n, _ := strconv.Atoi(a[key]) // zero if there is none
 	return n
 }

@@ -13,30 +13,29 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// templateContent is what a version makes instances from. The key pair and the instance
-// profile are references by name even if they are gone: the digest must not change, and
-// no instance be replaced, because a user deleted a key pair.
-func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
+// convertTemplateVersion converts one launch template version. It refers to the key pair and instance profile by name even if
+// they no longer exist, so that deleting a key pair does not change the digest and replace instances.
+func (o *observation) convertTemplateVersion(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
 	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
-	image := o.images.withID(aws.ToString(data.ImageId))
-	card := networkInterface(data)
+	image := o.images.findByID(aws.ToString(data.ImageId))
+	eni := primaryInterface(data)
 	metadata := cmp.Or(data.MetadataOptions, &ec2types.LaunchTemplateInstanceMetadataOptions{})
 	content := topology.LaunchTemplate{
 		Name:               name,
 		Image:              o.imageName(name, aws.ToString(data.ImageId)),
 		InstanceType:       string(data.InstanceType),
-		KeyPair:            refByName(topology.KindKeyPair, aws.ToString(data.KeyName)),
-		InstanceProfile:    refByName(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
-		SecurityGroups:     o.refsOf(card.Groups),
-		AssociatePublicIP:  aws.ToBool(card.AssociatePublicIpAddress),
-		IPv6Addresses:      int(aws.ToInt32(card.Ipv6AddressCount)),
-		BlockDevices:       blockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), likelyRoot(data.BlockDeviceMappings))),
+		KeyPair:            optionalRef(topology.KindKeyPair, aws.ToString(data.KeyName)),
+		InstanceProfile:    optionalRef(topology.KindInstanceProfile, profileName(data.IamInstanceProfile)),
+		SecurityGroups:     o.refsByID(eni.Groups),
+		AssociatePublicIP:  aws.ToBool(eni.AssociatePublicIpAddress),
+		IPv6Addresses:      int(aws.ToInt32(eni.Ipv6AddressCount)),
+		BlockDevices:       convertBlockDevices(data.BlockDeviceMappings, cmp.Or(aws.ToString(image.RootDeviceName), guessRootDevice(data.BlockDeviceMappings))),
 		HTTPTokens:         string(cmp.Or(metadata.HttpTokens, ec2types.LaunchTemplateHttpTokensStateOptional)),
 		HTTPHopLimit:       int(cmp.Or(aws.ToInt32(metadata.HttpPutResponseHopLimit), 1)),
 		MetadataIPv6:       metadata.HttpProtocolIpv6 == ec2types.LaunchTemplateInstanceMetadataProtocolIpv6Enabled,
 		Monitoring:         data.Monitoring != nil && aws.ToBool(data.Monitoring.Enabled),
 		EBSOptimized:       aws.ToBool(data.EbsOptimized),
-		UserData:           userData(aws.ToString(data.UserData)),
+		UserData:           decodeUserData(aws.ToString(data.UserData)),
 		Tags:               specifiedTags(data.TagSpecifications),
 		UntaggedInterfaces: omitsInterfaces(data.TagSpecifications),
 		Ownership:          topology.Owned,
@@ -47,14 +46,14 @@ func (o *observation) templateContent(name string, v ec2types.LaunchTemplateVers
 	if data.Placement != nil {
 		content.Tenancy = string(data.Placement.Tenancy)
 	}
-	if setup, ours := strings.CutPrefix(aws.ToString(v.VersionDescription), topology.EtcdSetupPrefix); ours {
+	if setup, ok := strings.CutPrefix(aws.ToString(v.VersionDescription), topology.EtcdSetupPrefix); ok {
 		content.EtcdSetup = setup
 	}
-	content.Spot = spotOptions(data.InstanceMarketOptions)
+	content.Spot = convertSpotOptions(data.InstanceMarketOptions)
 	return content
 }
 
-func spotOptions(market *ec2types.LaunchTemplateInstanceMarketOptions) topology.SpotOptions {
+func convertSpotOptions(market *ec2types.LaunchTemplateInstanceMarketOptions) topology.SpotOptions {
 	if market == nil || market.MarketType != ec2types.MarketTypeSpot || market.SpotOptions == nil {
 		return topology.SpotOptions{}
 	}
@@ -65,23 +64,24 @@ func spotOptions(market *ec2types.LaunchTemplateInstanceMarketOptions) topology.
 	}
 }
 
-// networkInterface is the first network interface. A template without one may name its
-// security groups directly.
-func networkInterface(data *ec2types.ResponseLaunchTemplateData) ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification {
+// primaryInterface returns a template's first network interface. If it has none, the result has the template's top-level
+// security groups.
+func primaryInterface(data *ec2types.ResponseLaunchTemplateData) ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification {
 	if len(data.NetworkInterfaces) == 0 {
 		return ec2types.LaunchTemplateInstanceNetworkInterfaceSpecification{Groups: data.SecurityGroupIds}
 	}
 	return data.NetworkInterfaces[0]
 }
 
-func refByName(kind topology.Kind, name string) topology.Ref {
+// optionalRef returns a reference, or the zero reference if name is empty.
+func optionalRef(kind topology.Kind, name string) topology.Ref {
 	if name == "" {
 		return topology.Ref{}
 	}
 	return topology.Ref{Kind: kind, Name: name}
 }
 
-// profileName reads the name, which may be given as the last part of an ARN.
+// profileName returns the name of an instance profile that a template specifies by name or ARN.
 func profileName(p *ec2types.LaunchTemplateIamInstanceProfileSpecification) string {
 	if p == nil {
 		return ""
@@ -90,9 +90,9 @@ func profileName(p *ec2types.LaunchTemplateIamInstanceProfileSpecification) stri
 	return cmp.Or(aws.ToString(p.Name), arn[strings.LastIndex(arn, "/")+1:])
 }
 
-// likelyRoot is the root device of a template whose image is deregistered. The template must not seem to change with
-// that. Manifests may not give these names to other volumes.
-func likelyRoot(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
+// guessRootDevice returns the first device with a common root device name. It is the fallback for a deregistered image, so that
+// deregistering an image does not change the template's digest. Manifests may not use these names for other volumes.
+func guessRootDevice(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
 	for _, m := range mappings {
 		if name := aws.ToString(m.DeviceName); slices.Contains([]string{"/dev/xvda", "/dev/sda", "/dev/sda1"}, name) {
 			return name
@@ -101,22 +101,25 @@ func likelyRoot(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
 	return ""
 }
 
-// blockDevices puts the root device first and the others in the order of their names.
-func blockDevices(mappings []ec2types.LaunchTemplateBlockDeviceMapping, root string) []topology.BlockDevice {
+// convertBlockDevices converts block device mappings. The root device comes first, followed by the others sorted by name.
+func convertBlockDevices(mappings []ec2types.LaunchTemplateBlockDeviceMapping, root string) []topology.BlockDevice {
 	var devices []topology.BlockDevice
 	for _, m := range mappings {
-		devices = append(devices, blockDevice(m, root))
+		devices = append(devices, convertBlockDevice(m, root))
 	}
 	slices.SortFunc(devices, func(a, b topology.BlockDevice) int {
-		if (a.Device == topology.RootDevice) != (b.Device == topology.RootDevice) {
-			return cmp.Compare(b.Device, a.Device)
+		switch topology.RootDevice {
+		case a.Device:
+			return -1
+		case b.Device:
+			return 1
 		}
 		return cmp.Compare(a.Device, b.Device)
 	})
 	return devices
 }
 
-func blockDevice(m ec2types.LaunchTemplateBlockDeviceMapping, root string) topology.BlockDevice {
+func convertBlockDevice(m ec2types.LaunchTemplateBlockDeviceMapping, root string) topology.BlockDevice {
 	device := topology.BlockDevice{Device: aws.ToString(m.DeviceName), Ephemeral: aws.ToString(m.VirtualName)}
 	if device.Device == root {
 		device.Device = topology.RootDevice
@@ -126,15 +129,15 @@ func blockDevice(m ec2types.LaunchTemplateBlockDeviceMapping, root string) topol
 	}
 	device.Type = string(m.Ebs.VolumeType)
 	device.SizeGiB = int(aws.ToInt32(m.Ebs.VolumeSize))
-	device.IOPS, device.Throughput = performance(m.Ebs.VolumeType, m.Ebs.Iops, m.Ebs.Throughput)
+	device.IOPS, device.Throughput = provisionedPerformance(m.Ebs.VolumeType, m.Ebs.Iops, m.Ebs.Throughput)
 	device.Encrypted = aws.ToBool(m.Ebs.Encrypted)
 	device.KMSKey = aws.ToString(m.Ebs.KmsKeyId)
 	device.DeleteOnTermination = aws.ToBool(m.Ebs.DeleteOnTermination)
 	return device
 }
 
-// userData decodes what AWS keeps in base64.
-func userData(encoded string) string {
+// decodeUserData decodes base64 user data. It returns the input unchanged if that is not valid base64.
+func decodeUserData(encoded string) string {
 	text, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return encoded
@@ -147,8 +150,7 @@ var taggedFromTemplate = []ec2types.ResourceType{
 	ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface,
 }
 
-// specifiedTags are the tags that a version puts on an instance, its disks and its
-// network interfaces.
+// specifiedTags returns the merged tags that a template version sets on instances, volumes and network interfaces.
 func specifiedTags(specs []ec2types.LaunchTemplateTagSpecification) topology.Tags {
 	var sets []topology.Tags
 	for _, kind := range taggedFromTemplate {
@@ -163,24 +165,24 @@ func specifiedTags(specs []ec2types.LaunchTemplateTagSpecification) topology.Tag
 		}
 		sets = append(sets, tags)
 	}
-	return agreedTags(sets...)
+	return mergeTagSets(sets...)
 }
 
+// omitsInterfaces reports whether a template version has tag specifications, but none for network interfaces.
 func omitsInterfaces(specs []ec2types.LaunchTemplateTagSpecification) bool {
 	return len(specs) > 0 && !slices.ContainsFunc(specs, func(s ec2types.LaunchTemplateTagSpecification) bool {
 		return s.ResourceType == ec2types.ResourceTypeNetworkInterface
 	})
 }
 
-// agreedTags merges the tags of several places into one set. Where the places do not
-// agree the value tells all that there are, so that it equals no wanted one and a plan
-// shows what is wrong.
-func agreedTags(sets ...topology.Tags) topology.Tags {
+// mergeTagSets merges tag sets that are supposed to be equal. If they disagree on a key, its value lists all variants, such as
+// "a | (none)". That never equals the desired value, so the plan shows the inconsistency.
+func mergeTagSets(sets ...topology.Tags) topology.Tags {
 	keys := topology.Tags{}
 	for _, set := range sets {
 		maps.Copy(keys, set)
 	}
-	agreed := topology.Tags{}
+	merged := topology.Tags{}
 	for key := range keys {
 		var values []string
 		for _, set := range sets {
@@ -192,7 +194,7 @@ func agreedTags(sets ...topology.Tags) topology.Tags {
 				values = append(values, value)
 			}
 		}
-		agreed[key] = strings.Join(values, " | ")
+		merged[key] = strings.Join(values, " | ")
 	}
-	return agreed
+	return merged
 }

@@ -8,9 +8,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// unlessDenied makes a denied call no error if the lifecycle overrides do not need the answer. That works for IAM's kinds,
-// which other resources refer to by name. The calls of one kind run one after another.
-func unlessDenied(kind topology.Kind, all ...func(context.Context, *observation) error) (tolerant calls) {
+// tolerateAccessDenied wraps the calls of a kind so that "access denied" marks the kind as unreadable instead of failing, if
+// the lifecycle overrides allow that. The kind's later calls are then skipped. This only works for IAM kinds, which other
+// resources refer to by name.
+func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *observation) error) (tolerant roundCalls) {
 	for _, call := range all {
 		tolerant = append(tolerant, func(ctx context.Context, o *observation) error {
 			if o.isUnreadable(kind) {
@@ -27,9 +28,11 @@ func unlessDenied(kind topology.Kind, all ...func(context.Context, *observation)
 	return tolerant
 }
 
+// mayBeUnreadable reports whether the observation can do without a kind. That requires that it has no shared resources, and
+// that all its kops tasks have the lifecycle Ignore or WarnIfInsufficientAccess.
 func (o *observation) mayBeUnreadable(kind topology.Kind) bool {
-	if kind == topology.KindOIDCProvider { // roles need the ARN of a wanted one
-		return len(o.wanted(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)
+	if kind == topology.KindOIDCProvider { // roles need the ARN of a desired provider
+		return len(o.wantedNames(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)
 	}
 	return len(o.shared[kind]) == 0 && !slices.ContainsFunc(topology.TasksOf(kind), func(t topology.Task) bool {
 		lifecycle := o.scope.Lifecycles.Find(t.Name, "").Lifecycle
@@ -46,7 +49,8 @@ func (o *observation) unreadableKinds() []topology.Kind {
 	return slices.DeleteFunc(topology.Kinds(), func(kind topology.Kind) bool { return !o.isUnreadable(kind) })
 }
 
-// belongsToOthers reports whether a resource is wanted, and someone else creates it. It then needs no tags of the cluster.
-func (o *observation) belongsToOthers(kind topology.Kind, name string) bool {
-	return slices.Contains(o.wanted(kind), name) && !o.scope.Lifecycles.Manages(topology.Ref{Kind: kind, Name: name})
+// isExternallyManaged reports whether a resource is desired, but its lifecycle leaves its creation to another tool. Such a
+// resource does not need the cluster's tags.
+func (o *observation) isExternallyManaged(kind topology.Kind, name string) bool {
+	return slices.Contains(o.wantedNames(kind), name) && !o.scope.Lifecycles.Manages(topology.Ref{Kind: kind, Name: name})
 }

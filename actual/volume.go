@@ -14,11 +14,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeVolumes asks for all volumes of the cluster, although instances' root disks and
-// Kubernetes' volumes are among them. A narrower filter would hide an etcd volume whose
-// role tag a user removed, and the plan would then make it anew.
+// observeVolumes reads all volumes of the cluster, including root volumes and Kubernetes volumes. A narrower filter would miss
+// an etcd volume whose role tag was removed, and the plan would then create a second one.
 func observeVolumes(ctx context.Context, o *observation) (err error) {
-	pages := ec2.NewDescribeVolumesPaginator(o.clients.EC2, &ec2.DescribeVolumesInput{Filters: o.ours(), MaxResults: page1000})
+	pages := ec2.NewDescribeVolumesPaginator(o.clients.EC2, &ec2.DescribeVolumesInput{Filters: o.ownershipFilters(), MaxResults: page1000})
 	o.volumes, err = awsapi.All(ctx, pages, func(p *ec2.DescribeVolumesOutput) []ec2types.Volume { return p.Volumes })
 	return err
 }
@@ -27,7 +26,7 @@ func convertVolumes(o *observation) {
 	for _, v := range o.volumes {
 		id := aws.ToString(v.VolumeId)
 		tags := ec2Tags(v.Tags)
-		etcd, member, members, isEtcd := etcdSeat(tags)
+		etcd, member, members, isEtcd := parseEtcdTag(tags)
 		if v.State == ec2types.VolumeStateDeleting || v.State == ec2types.VolumeStateDeleted {
 			continue
 		}
@@ -43,23 +42,23 @@ func convertVolumes(o *observation) {
 			o.addLeftover(found, "AWS says that the volume failed, and what was on it is lost")
 			continue
 		}
-		who, ok := o.identify(found)
+		ident, ok := o.identifyResource(found)
 		if !ok {
 			continue
 		}
 		volume := topology.Volume{
-			Name: who.name, EtcdCluster: etcd, Member: member, Members: members, Zone: aws.ToString(v.AvailabilityZone),
+			Name: ident.name, EtcdCluster: etcd, Member: member, Members: members, Zone: aws.ToString(v.AvailabilityZone),
 			Type: string(v.VolumeType), SizeGiB: int(aws.ToInt32(v.Size)),
-			Encrypted: aws.ToBool(v.Encrypted), KMSKey: aws.ToString(v.KmsKeyId), Tags: tags, Ownership: who.owner,
+			Encrypted: aws.ToBool(v.Encrypted), KMSKey: aws.ToString(v.KmsKeyId), Tags: tags, Ownership: ident.owner,
 		}
-		volume.IOPS, volume.Throughput = performance(v.VolumeType, v.Iops, v.Throughput)
-		o.add(id, volume)
+		volume.IOPS, volume.Throughput = provisionedPerformance(v.VolumeType, v.Iops, v.Throughput)
+		o.addResource(id, volume)
 	}
 }
 
-// etcdSeat reads the tag k8s.io/etcd/CLUSTER=MEMBER/MEMBER,MEMBER,… that makes a volume
-// an etcd member's.
-func etcdSeat(tags topology.Tags) (etcd, member string, members []string, ok bool) {
+// parseEtcdTag parses the tag k8s.io/etcd/CLUSTER=MEMBER/MEMBER,MEMBER,… of an etcd volume. ok is false if there is no such
+// tag.
+func parseEtcdTag(tags topology.Tags) (etcd, member string, members []string, ok bool) {
 	for key, value := range tags {
 		if name, found := strings.CutPrefix(key, topology.TagEtcdPrefix); found {
 			member, list, _ := strings.Cut(value, "/")
@@ -69,15 +68,15 @@ func etcdSeat(tags topology.Tags) (etcd, member string, members []string, ok boo
 	return "", "", nil, false
 }
 
-// What AWS gives a gp3 volume that does not say.
+// AWS's defaults for gp3 volumes.
 const (
 	gp3IOPS       = 3000
 	gp3Throughput = 125 // MiB/s
 )
 
-// performance is what can be set for a type of volume: AWS also reports what it grants
-// to types that have nothing to set.
-func performance(t ec2types.VolumeType, iops, throughput *int32) (setIOPS, setThroughput int) {
+// provisionedPerformance returns the IOPS and throughput of a volume, or zero for each that its type cannot configure. AWS
+// reports baseline values for those too.
+func provisionedPerformance(t ec2types.VolumeType, iops, throughput *int32) (setIOPS, setThroughput int) {
 	switch t {
 	case ec2types.VolumeTypeGp3:
 		return cmp.Or(int(aws.ToInt32(iops)), gp3IOPS), cmp.Or(int(aws.ToInt32(throughput)), gp3Throughput)
@@ -87,12 +86,13 @@ func performance(t ec2types.VolumeType, iops, throughput *int32) (setIOPS, setTh
 	return 0, 0
 }
 
-func (o *observation) holders() map[topology.Ref]string {
-	holders := map[topology.Ref]string{}
+// volumeAttachments maps each attached volume in the topology to the ID of its instance.
+func (o *observation) volumeAttachments() map[topology.Ref]string {
+	instanceIDs := map[topology.Ref]string{}
 	for _, v := range o.volumes {
 		if ref, known := o.refs[aws.ToString(v.VolumeId)]; known && len(v.Attachments) > 0 {
-			holders[ref] = aws.ToString(v.Attachments[0].InstanceId)
+			instanceIDs[ref] = aws.ToString(v.Attachments[0].InstanceId)
 		}
 	}
-	return holders
+	return instanceIDs
 }

@@ -12,37 +12,37 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-type vpcAnswers struct {
+type vpcResponses struct {
 	found                    []ec2types.Vpc
 	dnsSupport, dnsHostnames map[string]bool // by id
 }
 
 func observeVPCs(ctx context.Context, o *observation) (err error) {
-	o.vpcs.found, err = union(o.lookups(topology.KindVPC, "vpc-id"), func(filters []ec2types.Filter) ([]ec2types.Vpc, error) {
+	o.vpcs.found, err = describeAll(o.filterSets(topology.KindVPC, "vpc-id"), func(filters []ec2types.Filter) ([]ec2types.Vpc, error) {
 		pages := ec2.NewDescribeVpcsPaginator(o.clients.EC2, &ec2.DescribeVpcsInput{Filters: filters, MaxResults: page1000})
 		return awsapi.All(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
 	}, func(found ec2types.Vpc) *string { return found.VpcId })
 	return err
 }
 
-// observeVPCAttributes asks for the attributes, which AWS tells one by one only.
+// observeVPCAttributes reads the DNS attributes of each VPC. AWS returns only one attribute per call.
 func observeVPCAttributes(ctx context.Context, o *observation) error {
-	var questions []ec2.DescribeVpcAttributeInput
+	var inputs []ec2.DescribeVpcAttributeInput
 	for _, v := range o.vpcs.found {
 		for _, attribute := range []ec2types.VpcAttributeName{ec2types.VpcAttributeNameEnableDnsSupport, ec2types.VpcAttributeNameEnableDnsHostnames} {
-			questions = append(questions, ec2.DescribeVpcAttributeInput{VpcId: v.VpcId, Attribute: attribute})
+			inputs = append(inputs, ec2.DescribeVpcAttributeInput{VpcId: v.VpcId, Attribute: attribute})
 		}
 	}
-	answers, err := awsapi.Each(ctx, questions, func(ctx context.Context, q ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
-		return o.clients.EC2.DescribeVpcAttribute(ctx, &q)
+	responses, err := awsapi.Each(ctx, inputs, func(ctx context.Context, in ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
+		return o.clients.EC2.DescribeVpcAttribute(ctx, &in)
 	})
 	if err != nil {
 		return err
 	}
 	o.vpcs.dnsSupport = map[string]bool{}
 	o.vpcs.dnsHostnames = map[string]bool{}
-	for i, a := range answers {
-		id := aws.ToString(questions[i].VpcId)
+	for i, a := range responses {
+		id := aws.ToString(inputs[i].VpcId)
 		if a.EnableDnsSupport != nil {
 			o.vpcs.dnsSupport[id] = aws.ToBool(a.EnableDnsSupport.Value)
 		}
@@ -57,33 +57,33 @@ func convertVPCs(o *observation) {
 	for _, v := range o.vpcs.found {
 		id := aws.ToString(v.VpcId)
 		tags := ec2Tags(v.Tags)
-		who, ok := o.identify(candidate{kind: topology.KindVPC, id: id, tags: tags})
+		ident, ok := o.identifyResource(candidate{kind: topology.KindVPC, id: id, tags: tags})
 		if !ok {
 			continue
 		}
-		_, amazon := amazonBlock(v)
+		_, hasAmazonIPv6 := amazonIPv6Block(v)
 		vpc := topology.VPC{
-			Name:         who.name,
-			CIDR:         o.prefix(id, v.CidrBlock),
-			AmazonIPv6:   amazon,
+			Name:         ident.name,
+			CIDR:         o.parseCIDR(id, v.CidrBlock),
+			AmazonIPv6:   hasAmazonIPv6,
 			DNSSupport:   o.vpcs.dnsSupport[id],
 			DNSHostnames: o.vpcs.dnsHostnames[id],
 			Tags:         tags,
-			Ownership:    who.owner,
+			Ownership:    ident.owner,
 		}
-		if options := aws.ToString(v.DhcpOptionsId); who.owner == topology.Owned && options != "default" {
-			vpc.DHCPOptions = o.ref(&options)
+		if options := aws.ToString(v.DhcpOptionsId); ident.owner == topology.Owned && options != "default" {
+			vpc.DHCPOptions = o.refByID(&options)
 		}
-		o.add(id, vpc)
+		o.addResource(id, vpc)
 	}
 }
 
-// amazonPool is what AWS calls the pool of its own IPv6 addresses.
+// amazonPool is the name of the pool of Amazon-provided IPv6 addresses.
 const amazonPool = "Amazon"
 
-// amazonBlock is the VPC's Amazon-provided IPv6 block, if it has one. While AWS is still
-// associating it, the block may have no prefix yet.
-func amazonBlock(v ec2types.Vpc) (block netip.Prefix, ok bool) {
+// amazonIPv6Block returns the VPC's Amazon-provided IPv6 block, if it has one. While the block is still being associated, ok
+// can be true with a zero prefix.
+func amazonIPv6Block(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 	for _, a := range v.Ipv6CidrBlockAssociationSet {
 		if aws.ToString(a.Ipv6Pool) != amazonPool || a.Ipv6CidrBlockState == nil {
 			continue
@@ -97,31 +97,32 @@ func amazonBlock(v ec2types.Vpc) (block netip.Prefix, ok bool) {
 	return netip.Prefix{}, false
 }
 
-// prefix reads a CIDR; nil and empty are the zero prefix.
-func (o *observation) prefix(of string, text *string) netip.Prefix {
+// parseCIDR parses and masks a CIDR. Nil or empty text yields the zero prefix. Invalid text fails the observation with an error
+// that names resource.
+func (o *observation) parseCIDR(resource string, text *string) netip.Prefix {
 	if aws.ToString(text) == "" {
 		return netip.Prefix{}
 	}
 	p, err := netip.ParsePrefix(*text)
-	o.unreadable(of, err)
+	o.recordParseError(resource, err)
 	return p.Masked()
 }
 
-// union asks once with each set of filters.
-func union[T any](lookups [][]ec2types.Filter, ask func([]ec2types.Filter) ([]T, error), id func(T) *string) ([]T, error) {
+// describeAll calls describe once for each set of filters, and returns the combined results without duplicates.
+func describeAll[T any](filterSets [][]ec2types.Filter, describe func([]ec2types.Filter) ([]T, error), id func(T) *string) ([]T, error) {
 	var all []T
-	for _, filters := range lookups {
-		found, err := ask(filters)
+	for _, filters := range filterSets {
+		found, err := describe(filters)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, found...)
 	}
-	return distinct(all, id), nil
+	return uniqueByID(all, id), nil
 }
 
-// distinct drops what two lookups both found.
-func distinct[T any](found []T, id func(T) *string) []T {
+// uniqueByID returns the first element with each ID, in the original order.
+func uniqueByID[T any](found []T, id func(T) *string) []T {
 	seen := map[string]bool{}
 	var kept []T
 	for _, f := range found {

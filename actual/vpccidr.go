@@ -9,30 +9,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertVPCCIDRs reads what [observeVPCs] was told. A range that AWS is still adding or
-// taking away is not there.
+// convertVPCCIDRs adds the additional CIDR blocks from the responses of [observeVPCs]. It skips blocks that are still being
+// associated or disassociated.
 func convertVPCCIDRs(o *observation) {
 	for _, v := range o.vpcs.found {
-		vpc, known := o.resources[o.ref(v.VpcId)].(topology.VPC)
+		vpc, known := o.resources[o.refByID(v.VpcId)].(topology.VPC)
 		if !known {
 			continue
 		}
 		for _, a := range v.CidrBlockAssociationSet {
-			if aws.ToString(a.CidrBlock) == aws.ToString(v.CidrBlock) || a.CidrBlockState == nil ||
-				a.CidrBlockState.State != ec2types.VpcCidrBlockStateCodeAssociated {
+			isPrimary := aws.ToString(a.CidrBlock) == aws.ToString(v.CidrBlock)
+			isAssociated := a.CidrBlockState != nil && a.CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated
+			if isPrimary || !isAssociated {
 				continue
 			}
-			cidr := o.prefix(vpc.Name, a.CidrBlock)
-			o.add(aws.ToString(a.AssociationId), o.vpcCIDR(vpc, topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: topology.Shared}))
+			cidr := o.parseCIDR(vpc.Name, a.CidrBlock)
+			o.addResource(aws.ToString(a.AssociationId), o.withCIDROwnership(vpc, topology.VPCCIDR{VPC: vpc.Ref(), CIDR: cidr, Ownership: topology.Shared}))
 		}
 	}
 }
 
-// vpcCIDR tells whose a range is: the cluster's if its VPC says so, or if the manifest
-// asks for it. Any other was added by another tool, such as a network plugin.
-func (o *observation) vpcCIDR(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
+// withCIDROwnership sets the tags and ownership of a CIDR block. The cluster owns the block if it owns the VPC, and the block
+// is either recorded in a VPC tag or listed in the manifest. Any other block was added by another tool, such as a network
+// plugin.
+func (o *observation) withCIDROwnership(vpc topology.VPC, c topology.VPCCIDR) topology.VPCCIDR {
 	key := topology.VPCCIDRTag(c.CIDR)
-	if value, remembered := vpc.Tags[key]; remembered {
+	if value, tagged := vpc.Tags[key]; tagged {
 		c.Tags = topology.Tags{key: value}
 	}
 	if vpc.Ownership == topology.Owned && (c.Tags != nil || slices.Contains(o.scope.Named, c.Ref())) {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeWarmPools asks for the instances of pools, which AWS does not list with those of
-// their groups. Groups without a pool, which is most, cost no call.
+// observeWarmPools reads the instances of warm pools, which AWS does not list with the instances of their groups. Groups
+// without a pool cost no call.
 func observeWarmPools(ctx context.Context, o *observation) (err error) {
 	var names []string
 	for _, g := range o.groups.found {
@@ -21,14 +21,14 @@ func observeWarmPools(ctx context.Context, o *observation) (err error) {
 			names = append(names, aws.ToString(g.AutoScalingGroupName))
 		}
 	}
-	o.groups.warm, err = byKey(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
+	o.groups.warmInstances, err = fetchByKey(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
 		pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &name})
 		return awsapi.All(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
 	}))
 	return err
 }
 
-func warmPool(c *asgtypes.WarmPoolConfiguration) topology.WarmPool {
+func convertWarmPool(c *asgtypes.WarmPoolConfiguration) topology.WarmPool {
 	if c == nil {
 		return topology.WarmPool{}
 	}

@@ -9,26 +9,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeZoneAssociations asks which networks see the private zone, unless that was told
-// when the zone was found.
+// observeZoneAssociations reads the VPCs that a private zone is associated with, unless finding the zone already returned them.
 func observeZoneAssociations(ctx context.Context, o *observation) error {
-	if o.zone.id == "" || !o.scope.Zone.Private || len(o.zone.networks) > 0 {
+	if o.zone.id == "" || !o.scope.Zone.Private || len(o.zone.vpcs) > 0 {
 		return nil
 	}
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &o.zone.id})
 	if err == nil {
-		o.zone.networks = out.VPCs
+		o.zone.vpcs = out.VPCs
 	}
 	return err
 }
 
-// convertZoneAssociations takes those of the cluster's network. That of a network
-// which others share may be theirs, too.
+// convertZoneAssociations adds the zone's association with the cluster's VPC. The association with a shared VPC is shared too,
+// because the VPC's other users may rely on it.
 func convertZoneAssociations(o *observation) {
-	for _, network := range o.zone.networks {
-		vpc, known := o.resources[o.ref(network.VPCId)]
+	for _, network := range o.zone.vpcs {
+		vpc, known := o.resources[o.refByID(network.VPCId)]
 		if known {
-			o.add(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.Owner(vpc)})
+			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.Owner(vpc)})
 		}
 	}
 }

@@ -13,17 +13,18 @@ import (
 // An Applier changes one cluster. It always writes. Plan-only mode does not create one.
 type Applier struct{ cfg Config }
 
-// New makes no call.
+// New returns an Applier. It makes no API call.
 func New(cfg Config) *Applier { return &Applier{cfg} }
 
-// NeverPaused is the [scope.Config.CheckPause] of a cluster that has no state store, as in tests.
+// NeverPaused is a [scope.Config.CheckPause] that never reports a pause. It is for clusters without a state store, as in
+// tests.
 func NeverPaused(context.Context) error { return nil }
 
-// Run carries the plan as far as it goes now. When ctx ends, no further step begins, and the calls in progress are finished.
-// Of a plan with a forbidden change no step is made; see [Applier.Recover].
+// Run applies as much of the plan as is possible now. When ctx is canceled, no further step starts, but calls in progress
+// finish. If the plan has a forbidden change, Run applies none of its steps and only calls [Applier.Recover].
 func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
-		return a.refuse(ctx, in, forbidden)
+		return a.refusePlan(ctx, in, forbidden)
 	}
 	mode := scope.Apply
 	if in.Paused.Code != "" {
@@ -32,20 +33,21 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return runOperations(ctx, scope.New(a.cfg, in, mode))
 }
 
-// Recover makes no step of any plan. It repairs the cluster, and brings a rollout that was started to a safe point.
-// Of the input it needs only what was observed, and the approved settings.
+// Recover repairs the cluster and brings a rollout that has already started to a safe point. It applies no step of the plan,
+// and needs only the observed state and the approved settings from the input.
 func (a *Applier) Recover(ctx context.Context, in Input) Report {
 	in.Target = Target{Rolling: in.Rolling, Maintenance: in.Maintenance, Checks: in.Checks, Digest: in.Digest, Confirmations: in.Confirmations}
 	report := runOperations(ctx, scope.New(a.cfg, in, scope.FinishInFlight))
-	byItself := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
-	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.Waits(), byItself)
+	endsUnattended := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
+	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.Waits(), endsUnattended)
 	return report
 }
 
-// refuse fails every forbidden change, and otherwise only recovers.
-func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change) Report {
+// refusePlan runs [Applier.Recover], and reports every forbidden change as failed. If the plan is based on a stale read of
+// AWS, it reports a wait instead.
+func (a *Applier) refusePlan(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	report := a.Recover(ctx, in)
-	if stale := in.StaleRead(); stale.Code != "" { // the next observation may refuse nothing
+	if stale := in.StaleRead(); stale.Code != "" { // the next plan may have no forbidden change
 		report.Recovering = true
 		report.Settling = slices.Insert(report.Settling, 0, stale)
 		return report
@@ -56,7 +58,7 @@ func (a *Applier) refuse(ctx context.Context, in Input, forbidden []diff.Change)
 	return report
 }
 
-// MarkApplied writes [topology.TagApplied] on resources of EC2, given by their ids, in one call. Writing it again is harmless.
+// MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], in one call. It is idempotent.
 func (a *Applier) MarkApplied(ctx context.Context, ids []string) error {
 	return resource.MarkApplied(ctx, a.cfg.Clients, ids)
 }

@@ -12,26 +12,30 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// A Checkpoint is the health of a cluster for which a run had nothing to do. [Watcher.Recheck] compares the cluster with it,
-// without a request to AWS. It never changes.
+// A Checkpoint records the health of a cluster after a run that had nothing to do. [Watcher.Recheck] compares the cluster with
+// the checkpoint, without calling AWS. A Checkpoint is immutable.
 type Checkpoint struct {
 	// status is nil if the control plane was not observed.
 	status      *controlplane.Status
 	maintenance controlplane.MaintenancePolicy
 	// nodesUnknown is set if Kubernetes did not answer.
 	nodesUnknown bool
-	// input and record are what summary was computed from. record is JSON, because a tracker modifies it.
+	// input and record are what summary was computed from. record is kept as JSON, because a tracker modifies the record it
+	// gets.
 	input   validation.Input
 	record  []byte
 	summary validation.Summary
 }
 
-// Checkpoint takes the input and the report of a run. The error says why the cluster needs a full reconcile at every check.
+// Checkpoint builds a checkpoint from the input and the report of a run. It returns an error if the cluster needs a full
+// reconcile at every check, for example because it is unhealthy.
 func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesUnknown bool) (*Checkpoint, error) {
 	c := &Checkpoint{maintenance: in.Maintenance, nodesUnknown: nodesUnknown, summary: report.Health}
 	c.maintenance.Compacted = nil
 	if s := report.Status; s != nil {
-		if c.status = new(s.Compact()); !s.Ready() && s.Reached() || in.Maintenance.IsDue(*s) {
+		c.status = new(s.Compact())
+		isUnhealthy := !s.Ready() && s.Reached()
+		if isUnhealthy || in.Maintenance.IsDue(*s) {
 			return nil, errors.New("its control plane is not healthy, or etcd needs maintenance")
 		}
 	}
@@ -49,17 +53,18 @@ func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesU
 		return nil, errors.New("a rollout is in progress")
 	}
 	c.input = w.newScope(in).ValidationInput()
-	c.input.Proceeds = in.Paused.Code == "" // the checks count
+	c.input.Proceeds = in.Paused.Code == "" // evaluate the user's checks unless the cluster is paused
 	c.input.WantedAddons = nil
-	c.input.StoredAddons = nil // the plan is empty, so they are the same
+	c.input.StoredAddons = nil // the plan is empty, so the stored addons are the wanted ones
 	c.record, err = json.Marshal(record)
 	return c, err
 }
 
-// ErrUnreachable is what [Watcher.Recheck] wraps if Kubernetes has stopped answering.
+// ErrUnreachable is wrapped by the error of [Watcher.Recheck] if the Kubernetes API has stopped answering.
 var ErrUnreachable = errors.New("the Kubernetes API is unreachable")
 
-// Recheck probes Kubernetes, etcd and the checks. The error says what is no longer as in the checkpoint; the report is then empty.
+// Recheck probes Kubernetes, etcd and the user's checks. If anything differs from the checkpoint, it returns an empty report
+// and an error that describes the difference.
 func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.Checks) (Report, error) {
 	var nodes map[string]kube.Node
 	var nodesErr error
@@ -73,7 +78,7 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 		return Report{}, errors.New("the Kubernetes API answers again")
 	}
 	for _, n := range nodes {
-		if n.Marked || n.Tainted || n.SetAside || !n.Draining.IsZero() {
+		if isMarkedForReplacement(n) {
 			return Report{}, errors.New("node " + n.Name + " is marked for replacement")
 		}
 	}
@@ -95,6 +100,13 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	return Report{Status: &s, Etcd: s.Quorum(), Health: c.summary}, nil
 }
 
+// isMarkedForReplacement reports whether the node carries any mark of a pending replacement or a drain.
+func isMarkedForReplacement(n kube.Node) bool {
+	isBeingDrained := n.SetAside || !n.Draining.IsZero()
+	return n.Marked || n.Tainted || isBeingDrained
+}
+
+// recheckWorkloads returns an error if the health of nodes, pods or checks differs from the checkpoint.
 func (w Watcher) recheckWorkloads(ctx context.Context, c *Checkpoint, nodes map[string]kube.Node, checks validation.Checks) error {
 	if !c.summary.Observed {
 		return nil
@@ -112,7 +124,8 @@ func (w Watcher) recheckWorkloads(ctx context.Context, c *Checkpoint, nodes map[
 	in.At = w.cfg.Now()
 	in.Nodes = nodes
 	(&monitor.Monitor{Kubernetes: w.cfg.Nodes, Checks: checks}).ReadWorkloads(ctx, &in, record)
-	if now := validation.Observe(record, in).Summarize(); now.Problem.Code != "" || !slices.Equal(now.Warnings, c.summary.Warnings) {
+	current := validation.Observe(record, in).Summarize()
+	if current.Problem.Code != "" || !slices.Equal(current.Warnings, c.summary.Warnings) {
 		return errors.New("the health of nodes, pods or checks has changed")
 	}
 	return nil

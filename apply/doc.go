@@ -1,7 +1,7 @@
-// Package apply answers: which operations does a reconcile run, and in which order?
+// Package apply runs the operations of a reconcile in their order of precedence.
 //
-// Start with operations.go, which is that list. Each operation has a package in apply/operation, and imports no other.
-// They share one [scope.Scope], change resources through apply/resource, and remove nodes through apply/node.
+// Start with operations.go, which lists them. Each operation has its own package in apply/operation, and imports no other
+// operation. Operations share one [scope.Scope], change resources through apply/resource, and remove nodes through apply/node.
 //
-// Nothing is remembered in memory: the next reconcile observes and plans again.
+// No state is kept in memory between reconciles: each one observes and plans again.
 package apply

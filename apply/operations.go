@@ -16,13 +16,13 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// An Operation is work that spans reconciles.
+// An Operation is a kind of work that can span several reconciles, such as a rollout or a restore.
 type Operation interface {
-	// Run does what is due now, and adds it to the report. After an exclusive operation, no later one runs.
+	// Run does the work that is due now, and adds it to the report. If it returns true, no later operation runs.
 	Run(ctx context.Context, report *Report) (exclusive bool)
 }
 
-// A StepHandler is an operation that carries out steps of the plan. Each step goes to the first one that handles it.
+// A StepHandler is an operation that applies steps of the plan. Each step goes to the first operation that handles it.
 type StepHandler interface {
 	Handles(c diff.Change) bool
 	// RunStep returns nil if the step is done, a [*condition.WaitError], or a failure. It is called from several goroutines.
@@ -31,7 +31,7 @@ type StepHandler interface {
 
 // runOperations runs the operations in their order of precedence.
 func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
-	plan := &rollout.Operation{Scope: s}
+	rolloutOperation := &rollout.Operation{Scope: s}
 	operations := []Operation{
 		teardown.Operation{Scope: s},
 		restore.Operation{Scope: s},
@@ -39,14 +39,14 @@ func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
 		repair.Operation{Scope: s},
 		member.Operation{Scope: s},
 		maintenance.Operation{Scope: s},
-		plan,
+		rolloutOperation,
 	}
-	s.Runner.ApplyEarly = plan.RunEarly
+	s.Runner.ApplyEarly = rolloutOperation.RunEarly
 	s.Runner.Apply = func(ctx context.Context, next order.Step, out *Outcome) error {
 		if err := s.AdmitStep(next.Change); err != nil {
 			return err
 		}
-		return handlerOf(operations, next.Change).RunStep(ctx, next, out)
+		return findHandler(operations, next.Change).RunStep(ctx, next, out)
 	}
 	ctx = awsapi.WithoutPermit(ctx)
 	for _, operation := range operations {
@@ -59,8 +59,9 @@ func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
 	return report
 }
 
-// handlerOf is never nil, because the last operation handles every step.
-func handlerOf(operations []Operation, c diff.Change) StepHandler {
+// findHandler returns the first operation that handles the change. It never returns nil, because the last operation handles
+// every change.
+func findHandler(operations []Operation, c diff.Change) StepHandler {
 	for _, operation := range operations {
 		if handler, ok := operation.(StepHandler); ok && handler.Handles(c) {
 			return handler

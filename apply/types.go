@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// What callers give an [Applier], and get from it.
+// Aliases for the inputs and outputs of an [Applier], so that callers need to import only this package.
 type (
 	// Config is [scope.Config].
 	Config = scope.Config
@@ -41,8 +41,8 @@ const (
 	Failed  = step.Failed
 )
 
-// ReasonOf is [step.ReasonOf].
+// ReasonOf converts the error of a step or of a whole reconcile to a condition.
 func ReasonOf(err error) condition.Condition { return step.ReasonOf(err) }
 
-// Code is AWS's code of an error, such as "UnauthorizedOperation"; empty if the error is not one of AWS's.
+// Code returns the AWS error code of err, such as "UnauthorizedOperation". It returns "" if err did not come from AWS.
 func Code(err error) string { return awsapi.Code(err) }

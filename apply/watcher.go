@@ -18,32 +18,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Watcher sees the control plane as the gate does, and can change nothing: its clients need no guard, and without one they
-// refuse every changing call.
+// A Watcher observes the control plane in the same way as the quorum gate, and is read-only. Its AWS clients need no guard:
+// without one, they reject every mutating call.
 type Watcher struct {
 	rolling map[topology.Ref]topology.RollingUpdate
 	cfg     Config
 	etcd    controlplane.Etcd
 }
 
-// WatchConfig is what a [Watcher] works with.
+// WatchConfig configures a [Watcher].
 type WatchConfig struct {
 	Clients awsapi.Clients
 	Cluster string
-	// Etcd is nil for who cannot reach the members; all of them are unknown then.
+	// Etcd is nil if the caller cannot reach the etcd members. Their health is then unknown.
 	Etcd controlplane.Etcd
-	// Nodes is the cluster's Kubernetes API, which is only read; nil without
-	// access to it.
+	// Nodes is the cluster's Kubernetes API, which is only read. It is nil without access to Kubernetes.
 	Nodes Nodes
-	// Records are only read.
+	// Records stores the record of the latest rollout. It is only read.
 	Records monitor.Records
-	// Rolling is the pace of each group; the gate lets an only control-plane node go if that allows downtime.
+	// Rolling has the rolling update settings of each group. The gate allows the removal of a cluster's only control-plane
+	// node if they allow downtime.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Now is the time; nil means AWS's clock.
+	// Now returns the current time. If nil, AWS's clock is used.
 	Now func() time.Time
 }
 
-// NewWatcher makes a Watcher. It makes no call.
+// NewWatcher returns a Watcher. It makes no API call.
 func NewWatcher(c WatchConfig) Watcher {
 	if c.Now == nil {
 		c.Now = awsapi.Now
@@ -51,20 +51,20 @@ func NewWatcher(c WatchConfig) Watcher {
 	return Watcher{rolling: c.Rolling, etcd: c.Etcd, cfg: Config{Clients: c.Clients, Cluster: c.Cluster, Nodes: c.Nodes, Records: c.Records, Now: c.Now}}
 }
 
-// newScope has nothing that could change the control plane.
+// newScope returns a read-only scope, which has no clients that could change the control plane.
 func (w Watcher) newScope(in Input) *scope.Scope {
 	s := scope.New(w.cfg, in, scope.Advise)
 	s.ControlPlane.Etcd = w.etcd
 	return s
 }
 
-// Observe checks the control plane: by four describing calls, and one for each load balancer in front of it; and it asks every
-// etcd member twice.
+// Observe returns the status of the control plane. It makes four describe calls to AWS, plus one for each load balancer of the
+// control plane, and queries every etcd member twice.
 func (w Watcher) Observe(ctx context.Context, want topology.Topology, ids topology.Bindings) (controlplane.Status, error) {
 	return w.newScope(Input{Observed: Observed{Bindings: ids}, Target: Target{Rolling: w.rolling}}).ControlPlane.Observe(ctx, want)
 }
 
-// Refresh probes Kubernetes and etcd again, and takes AWS's part from the last status. It makes no request to AWS.
+// Refresh probes Kubernetes and etcd again, and reuses the AWS data of the last status. It makes no request to AWS.
 func (w Watcher) Refresh(ctx context.Context, last controlplane.Status) controlplane.Status {
 	var nodes map[string]kube.Node
 	var err error
@@ -77,12 +77,13 @@ func (w Watcher) Refresh(ctx context.Context, last controlplane.Status) controlp
 // HasKubernetes reports whether there are credentials for the cluster's API.
 func (w Watcher) HasKubernetes() bool { return w.cfg.Nodes != nil }
 
-// ListPods lists the pods of the namespaces, or of all if none is given. It needs [Watcher.HasKubernetes].
+// ListPods lists the pods in the given namespaces, or in all namespaces if none is given. Call it only if
+// [Watcher.HasKubernetes] is true.
 func (w Watcher) ListPods(ctx context.Context, namespaces ...string) (pods []kube.Pod, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, monitor.Timeout)
 	defer cancel()
-	api, hasNamespaces := w.cfg.Nodes.(*kube.Cluster)
-	if len(namespaces) == 0 || !hasNamespaces {
+	api, canListByNamespace := w.cfg.Nodes.(*kube.Cluster)
+	if len(namespaces) == 0 || !canListByNamespace {
 		return w.cfg.Nodes.Pods(ctx)
 	}
 	for _, namespace := range namespaces {
@@ -95,7 +96,7 @@ func (w Watcher) ListPods(ctx context.Context, namespaces ...string) (pods []kub
 	return pods, nil
 }
 
-// HaltedRemoval returns the confirmation that lets a halted removal of nodes go on. halted is false if there is none.
+// HaltedRemoval returns the confirmation that resumes a halted removal of nodes. halted is false if no removal has halted.
 func (w Watcher) HaltedRemoval(ctx context.Context, confirmations confirm.Scope) (request confirm.Request, halted bool, err error) {
 	if w.cfg.Records == nil {
 		return request, false, nil
@@ -105,15 +106,16 @@ func (w Watcher) HaltedRemoval(ctx context.Context, confirmations confirm.Scope)
 	return request, halted, err
 }
 
-// LastLaunch is the newest attempt of a group to launch an instance.
+// LastLaunch returns the Auto Scaling group's latest attempt to launch an instance.
 func (w Watcher) LastLaunch(ctx context.Context, group string) (repair.Launch, error) {
 	return w.newScope(Input{}).Resources.Groups.LastLaunch(ctx, group)
 }
 
-// Advise checks the control plane, and says what is wrong with the groups of the cluster and what the next run would do about
-// it. It does nothing: the calls are describing ones, and as many as those of [Applier.Run] before its first step. What cannot
-// be found out about one group is an advice to wait, with the reason. The input is that of the run, of a plan that does not end
-// the cluster.
+// Advise observes the control plane, and returns what is wrong with the cluster's groups and what the next run would do about
+// it. It changes nothing, and makes the same describe calls as [Applier.Run] makes before its first step. If a group cannot be
+// observed, its advice is to wait, with the error as the reason.
+//
+// in is the input that the run would get. Its plan must not delete the cluster.
 func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []repair.Advice, error) {
 	s := w.newScope(in)
 	if !s.HasControlPlane() {
@@ -121,42 +123,45 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	}
 	var validating sync.WaitGroup
 	validating.Go(func() { s.ObserveHealth(ctx) })
-	seen, err := s.ControlPlane.Check(ctx)
-	if validating.Wait(); err != nil {
+	status, err := s.ControlPlane.Check(ctx)
+	validating.Wait()
+	if err != nil {
 		return controlplane.Status{}, nil, err
 	}
-	if seen.ReadOnly() {
+	if status.ReadOnly() {
 		s.Health.Suspend(ctx)
 	}
-	advice := append(advised(s.ControlPlane.Judge(ctx, seen)), advised(repairop.Operation{Scope: s}.JudgeWorkers(ctx, seen.Ready()))...)
-	if s.Health.IsTracking() && len(advice) == 0 && seen.Ready() {
+	advice := collectAdvice(s.ControlPlane.Judge(ctx, status))
+	advice = append(advice, collectAdvice(repairop.Operation{Scope: s}.JudgeWorkers(ctx, status.Ready()))...)
+	if s.Health.IsTracking() && len(advice) == 0 && status.Ready() {
 		for _, wait := range s.Health.Waits() {
-			if wait.Code != condition.GroupShort && wait.Code != condition.Validating { // the first is told anyway, and the second is no fault
+			// GroupShort is reported separately, and Validating is not a fault.
+			if wait.Code != condition.GroupShort && wait.Code != condition.Validating {
 				advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: wait})
 			}
 		}
 	}
-	for _, report := range seen.Etcd {
+	for _, report := range status.Etcd {
 		if len(report.NoSpace) > 0 {
 			advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: in.Maintenance.DiagnoseNoSpace(report)})
 		}
 	}
-	return seen, advice, nil
+	return status, advice, nil
 }
 
-// advised leaves out what is not worth reporting, as [controlplane.Run.Follow] does. The start of what has not been
-// written down yet is not known.
-func advised(judged iter.Seq[controlplane.Judgement]) []repair.Advice {
+// collectAdvice returns the advice of the repair decisions that are worth reporting, by the same rules as a real run. It
+// clears the time span of a problem that is not recorded on its group yet, because its start is unknown.
+func collectAdvice(decisions iter.Seq[controlplane.Judgement]) []repair.Advice {
 	var all []repair.Advice
-	for j := range judged {
-		if j.Err != nil {
-			j.Advice.Reason = j.Advice.Reason.Suffix(": " + ReasonOf(j.Err).String())
+	for decision := range decisions {
+		if decision.Err != nil {
+			decision.Advice.Reason = decision.Advice.Reason.Suffix(": " + ReasonOf(decision.Err).String())
 		}
-		if j.Advice.Verb == repair.Notice {
-			j.Advice.Reason = j.Advice.Reason.Lasting(time.Time{}, time.Time{})
+		if decision.Advice.Verb == repair.Notice {
+			decision.Advice.Reason = decision.Advice.Reason.Lasting(time.Time{}, time.Time{})
 		}
-		if !j.Advice.Nothing() && j.Advice.Verb != repair.Forget {
-			all = append(all, j.Advice)
+		if !decision.Advice.Nothing() && decision.Advice.Verb != repair.Forget {
+			all = append(all, decision.Advice)
 		}
 	}
 	return all

@@ -1,6 +1,6 @@
 package condition
 
-// What is wrong with the audit log.
+// Conditions of the audit log.
 var (
-	AuditLogNotPushed = code("AuditLogNotPushed", Operator, "the audit log cannot be pushed ({records} waiting): {why}", "The records are kept in the state store, and the push is retried at every poll. Rollouts continue. After 1,000 records, the oldest are dropped.", "allow the service to push refs/notes/quorate")
+	AuditLogNotPushed = define("AuditLogNotPushed", Operator, "the audit log cannot be pushed ({records} waiting): {why}", "The records are kept in the state store, and the push is retried at every poll. Rollouts continue. After 1,000 records, the oldest are dropped.", "allow the service to push refs/notes/quorate")
 )

@@ -2,26 +2,27 @@ package condition
 
 import "slices"
 
-// unseen are the codes that say no more than that something could not be observed.
-var unseen = []Code{ControlPlaneNoAnswer, DrainUnseen, DrainsUnseen, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnseen}
+// unobservableCodes say only that something could not be observed.
+var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
 
-// Unseen reports that it could not be observed, which is neither healthy nor unhealthy.
-func (c Condition) Unseen() bool { return slices.Contains(unseen, c.Code) }
+// Unseen reports whether the condition says only that something could not be observed. That counts as neither healthy
+// nor unhealthy.
+func (c Condition) Unseen() bool { return slices.Contains(unobservableCodes, c.Code) }
 
-// usuallyTransient are the codes that have a remedy for a person, but normally end without one. If a person is needed, the
-// health of the cluster or another condition says so.
-var usuallyTransient = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed, DrainUnknown, EarlierUnhealthy, EtcdGrowthGated, KarpenterLags, NeighbourUnhealthy}
+// usuallyTransientCodes have a remedy for a person, but normally end by themselves. If a person is needed after all, the
+// cluster's health or another condition says so.
+var usuallyTransientCodes = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed, DrainUnknown, EarlierUnhealthy, EtcdGrowthGated, KarpenterLags, NeighbourUnhealthy}
 
-// NeedsPerson reports that waiting does not end the condition.
+// NeedsPerson reports whether the condition lasts until a person acts.
 func (c Condition) NeedsPerson() bool {
-	return c.Who.Person() && !c.Unseen() && !slices.Contains(usuallyTransient, c.Code)
+	return c.Who.Person() && !c.Unseen() && !slices.Contains(usuallyTransientCodes, c.Code)
 }
 
-// pointingToCheck are the codes whose remedy is only to run quorate check.
-var pointingToCheck = []Code{
+// checkOnlyRemedyCodes have no remedy other than to run quorate check.
+var checkOnlyRemedyCodes = []Code{
 	ControlPlaneVacant, EtcdDefragWaits, EtcdHealthUnknown, EtcdMemberUnhealthy, EtcdMemberUnknown, EtcdNearQuota, EtcdReadOnly,
 	EtcdTooFewHealthy, GroupShort, LastToServe,
 }
 
-// PointsToCheck reports that the remedy tells a reader of quorate check nothing.
-func (c Condition) PointsToCheck() bool { return slices.Contains(pointingToCheck, c.Code) }
+// PointsToCheck reports whether the remedy is only to run quorate check. The output of that command omits such a remedy.
+func (c Condition) PointsToCheck() bool { return slices.Contains(checkOnlyRemedyCodes, c.Code) }

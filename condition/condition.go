@@ -1,9 +1,11 @@
-// Package condition answers: why does a cluster wait or fail, who can unblock it, and how?
+// Package condition defines the reasons why a cluster waits or fails, who can resolve each of them, and how.
 //
-// [Of] makes a [Condition] where a wait, a refusal or a failure arises: a [Code] with its parameters. Statuses, pages,
-// logs and metrics render it, and no code reads its sentence. What each code says, who can unblock it and how is in tables,
-// one file for each subject; start with etcd.go. docs/reference/conditions.md is written from them. internal/archtest checks that
-// each code is used, with the parameters that its sentence has.
+// A [Condition] is a [Code] with parameters. [Of] creates one at the place where a wait, a refusal or a failure arises. Statuses,
+// web pages, logs and metrics display it. Code that makes a decision compares the Code, and never parses the message.
+//
+// The codes are defined in one file per subject, such as etcd.go. Before you add one, check whether an existing code asks the
+// same actor to do the same thing. docs/reference/conditions.md is generated from the definitions (go test ./condition -update).
+// A test in internal/archtest checks that each code is used, with exactly the parameters of its message and remedy.
 package condition
 
 import (
@@ -16,10 +18,10 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// A Code names a reason, as Kubernetes names conditions.
+// A Code identifies a kind of condition, like the reason of a Kubernetes condition.
 type Code string
 
-// An Actor can unblock a condition: one of these, or an owner in the cluster such as "Deployment/web".
+// An Actor is who can resolve a condition. It is one of the constants below, or the owner of a workload, such as "Deployment/web".
 type Actor string
 
 // The actors.
@@ -27,64 +29,74 @@ const (
 	AWS      Actor = "AWS"
 	Service  Actor = "quorate"
 	Author   Actor = "author"   // commits to the repository
-	Reviewer Actor = "reviewer" // approves of what others commit
+	Reviewer Actor = "reviewer" // approves pull requests
 	Operator Actor = "operator" // runs the service, and may act in AWS and in the cluster
 )
 
-// Person reports that nothing happens before a person acts.
+// Person reports whether the actor is a person, as opposed to AWS or Quorate itself.
 func (a Actor) Person() bool { return a != "" && a != AWS && a != Service }
 
-// A row is what the table says of a code.
-type row struct {
-	who Actor
-	// says has its parameters in braces. {do} can only be its end, and stands for do: what to do about it.
-	says, means, do string
+// A definition holds the default actor and the texts of a code.
+type definition struct {
+	actor Actor
+	// message says what is wrong. Parameters are written in braces, such as {zone}. If it ends in {do}, the remedy is
+	// inserted there.
+	message string
+	// explanation gives background. It appears only in the documentation.
+	explanation string
+	// remedy says what to do, and may have parameters. It is required if the actor is a person.
+	remedy string
 }
 
-var table = map[Code]row{}
+var definitions = map[Code]definition{}
 
-func code(name Code, who Actor, says, means, do string) Code {
-	table[name] = row{who, says, means, do}
-	return name
+// define registers the definition of a code, and returns the code.
+func define(code Code, actor Actor, message, explanation, remedy string) Code {
+	definitions[code] = definition{actor: actor, message: message, explanation: explanation, remedy: remedy}
+	return code
 }
 
-// A Condition is one reason with its parameters. The zero one is none.
+// A Condition is a code with its parameters. The zero value means that there is no condition.
 type Condition struct {
 	Code Code `json:"code"`
-	// About is the resource or the group; empty for the whole cluster.
+	// About names the resource or instance group concerned. It is empty if the condition concerns the whole cluster.
 	About string `json:"about,omitempty"`
-	Who   Actor  `json:"who,omitempty"`
-	// Since is when it began, and Until when more is done about it; zero where that is not known.
+	// Who can resolve the condition.
+	Who Actor `json:"who,omitempty"`
+	// Since is when the condition began. Until is when Quorate takes its next step, for example after a timeout.
+	// Each is zero if unknown.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Args are strings, numbers, and the conditions behind this one.
+	// Args holds the parameters by name. Each value is a string, an int, a [Long] or a nested Condition.
 	Args map[string]any `json:"args,omitempty"`
-	// Before and After stand around the sentence: how far it is, for how long it lasts, what AWS answered.
+	// Before and After are added around the message, for example to show progress or the error code from AWS.
 	Before string `json:"-"`
 	After  string `json:"-"`
-	// Decoded is set for a condition that was read from JSON. Its sentences are then those of the process that wrote it.
+	// Decoded is set if the condition was read from JSON. Its texts are used instead of the local definition, because the
+	// process that wrote them may be another version of Quorate.
 	Decoded *Sentences `json:"-"`
 }
 
-// Sentences are a condition in words.
+// Sentences holds the rendered texts of a condition.
 type Sentences struct {
-	// Whole is Cause, followed by Remedy if the code's sentence includes that.
+	// Whole is the full message: Cause, followed by Remedy if the code's message includes the remedy.
 	Whole  string `json:"what"`
 	Cause  string `json:"cause"`
 	Remedy string `json:"action,omitempty"`
 }
 
-// A Long is a parameter with a second form, for a place in which the whole sentence does not fit.
+// A Long is a parameter with a short form, which is used where space is limited. See [Condition.Shorten].
 type Long struct{ Whole, Short string }
 
 func (l Long) String() string { return l.Whole }
 
-// MarshalText makes a string of it in JSON.
+// MarshalText encodes the long form, so that the parameter is a plain string in JSON.
 func (l Long) MarshalText() ([]byte, error) { return []byte(l.Whole), nil }
 
-// Of makes a condition. args are the names of its parameters, each followed by its value.
+// Of returns a condition with the code's default actor. args alternates parameter names and values, as in log/slog.
+// Values other than an int, a Condition or a Long are converted to strings.
 func Of(code Code, args ...any) Condition {
-	c := Condition{Code: code, Who: table[code].who}
+	c := Condition{Code: code, Who: definitions[code].actor}
 	for i := 0; i+1 < len(args); i += 2 {
 		value := args[i+1]
 		switch v := value.(type) {
@@ -102,7 +114,7 @@ func Of(code Code, args ...any) Condition {
 	return c
 }
 
-// Join is the first of several conditions, with the sentences of the others behind its own.
+// Join returns the first condition, with the messages of the others appended. It returns the zero value for an empty list.
 func Join(all []Condition) Condition {
 	if len(all) == 0 {
 		return Condition{}
@@ -114,40 +126,55 @@ func Join(all []Condition) Condition {
 	return first
 }
 
-// Prefix is the condition with a text before its sentence.
-func (c Condition) Prefix(text string) Condition { c.Before = text + c.Before; return c }
+// Prefix returns a copy with text added before the message.
+func (c Condition) Prefix(text string) Condition {
+	c.Before = text + c.Before
+	return c
+}
 
-// Suffix is the condition with a text behind its sentence.
-func (c Condition) Suffix(text string) Condition { c.After += text; return c }
+// Suffix returns a copy with text added after the message.
+func (c Condition) Suffix(text string) Condition {
+	c.After += text
+	return c
+}
 
-// On is the condition about this resource or group.
-func (c Condition) On(about fmt.Stringer) Condition { c.About = about.String(); return c }
+// On returns a copy whose About field names the given resource or instance group.
+func (c Condition) On(about fmt.Stringer) Condition {
+	c.About = about.String()
+	return c
+}
 
-// By is the condition with another actor who can unblock it.
-func (c Condition) By(who Actor) Condition { c.Who = who; return c }
+// By returns a copy with the given actor instead of the code's default.
+func (c Condition) By(who Actor) Condition {
+	c.Who = who
+	return c
+}
 
-// Begun is the condition with the time when it began.
-func (c Condition) Begun(since time.Time) Condition { c.Since = since; return c }
+// Begun returns a copy with the time when the condition began.
+func (c Condition) Begun(since time.Time) Condition {
+	c.Since = since
+	return c
+}
 
-// Lasting is the condition with the time when it began, and the time when more is done about it.
+// Lasting returns a copy with the time when the condition began, and the time when Quorate takes its next step.
 func (c Condition) Lasting(since, until time.Time) Condition {
 	c.Since = since
 	c.Until = until
 	return c
 }
 
-// Same reports that the two are the same reason for the same thing: only numbers in their sentences may differ.
+// Same reports whether both conditions have the same code and concern the same resource. Their parameters may differ.
 func (c Condition) Same(other Condition) bool { return c.Code == other.Code && c.About == other.About }
 
-// String is the sentence.
+// String returns the message, with its parameters filled in.
 func (c Condition) String() string {
 	if c.Decoded != nil {
 		return c.withAffixes(c.Decoded.Whole)
 	}
-	return c.withAffixes(c.fill(table[c.Code].says))
+	return c.withAffixes(c.expand(definitions[c.Code].message))
 }
 
-// withAffixes drops the full stop of a sentence that a suffix continues.
+// withAffixes adds Before and After to text. If After starts with a comma, it drops the full stop that ends text.
 func (c Condition) withAffixes(text string) string {
 	if strings.HasPrefix(c.After, ",") {
 		text = strings.TrimSuffix(text, ".")
@@ -155,75 +182,78 @@ func (c Condition) withAffixes(text string) string {
 	return c.Before + text + c.After
 }
 
-// Remedy is what to do about it; empty where it ends by itself.
+// Remedy returns what to do about the condition. It is empty for most conditions that end by themselves.
 func (c Condition) Remedy() string {
 	if c.Decoded != nil {
 		return c.Decoded.Remedy
 	}
-	return c.fill("{do}")
+	return c.expand("{do}")
 }
 
-// Cause is the sentence without what to do about it, for who tells that beside it.
+// Cause returns the message without the remedy, for callers that show the remedy separately.
 func (c Condition) Cause() string {
 	if c.Decoded != nil {
 		return c.withAffixes(c.Decoded.Cause)
 	}
-	cause, _ := strings.CutSuffix(table[c.Code].says, "{do}")
-	return c.withAffixes(c.fill(strings.TrimRight(cause, " ;:,")))
+	cause, _ := strings.CutSuffix(definitions[c.Code].message, "{do}")
+	return c.withAffixes(c.expand(strings.TrimRight(cause, " ;:,")))
 }
 
-// WithRemedy is the cause, followed by the remedy if a person must act.
+// WithRemedy returns the message, followed by the remedy if a person must act.
 func (c Condition) WithRemedy() string {
-	r := table[c.Code]
-	quotesError := r.says == "{why}" && !strings.Contains(r.do, "{") // it says more than the general remedy
-	switch {
-	case strings.HasSuffix(r.says, "{do}"), !c.Who.Person(), c.Remedy() == "", quotesError:
+	def := definitions[c.Code]
+	includesRemedy := strings.HasSuffix(def.message, "{do}")
+	hasRemedyForPerson := c.Who.Person() && c.Remedy() != ""
+	// A quoted error is more specific than a remedy without parameters, such as "fix the reported error".
+	onlyQuotesError := def.message == "{why}" && !strings.Contains(def.remedy, "{")
+	if includesRemedy || !hasRemedyForPerson || onlyQuotesError {
 		return c.String()
 	}
 	return strings.TrimSuffix(c.String(), ".") + "; " + c.Remedy()
 }
 
-// Shorten replaces each [Long] parameter by its short form.
+// Shorten returns a copy in which each [Long] parameter is replaced by its short form.
 func (c Condition) Shorten() Condition {
 	c.Args = maps.Clone(c.Args)
 	for name, value := range c.Args {
-		if long, is := value.(Long); is {
+		if long, ok := value.(Long); ok {
 			c.Args[name] = long.Short
 		}
 	}
 	return c
 }
 
-func (c Condition) fill(text string) string {
-	text = strings.Replace(text, "{do}", table[c.Code].do, 1)
-	var values []string
+// expand replaces {do} in text by the remedy, and then each {parameter} by its value.
+func (c Condition) expand(text string) string {
+	text = strings.Replace(text, "{do}", definitions[c.Code].remedy, 1)
+	var pairs []string
 	for name, value := range c.Args {
-		values = append(values, "{"+name+"}", fmt.Sprint(value))
+		pairs = append(pairs, "{"+name+"}", fmt.Sprint(value))
 	}
-	return strings.NewReplacer(values...).Replace(text)
+	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// encoded is a condition in JSON.
-type encoded struct {
+// jsonCondition is the JSON form of a condition: its fields and its rendered texts.
+type jsonCondition struct {
 	Sentences
-	fields
+	plainCondition
 }
 
-// fields is a [Condition] without its methods.
-type fields Condition
+// plainCondition is a [Condition] without its methods, so that encoding it does not call MarshalJSON again.
+type plainCondition Condition
 
-// MarshalJSON adds the sentences.
+// MarshalJSON encodes the fields together with the rendered texts.
 func (c Condition) MarshalJSON() ([]byte, error) {
-	return json.Marshal(encoded{Sentences{Whole: c.String(), Cause: c.Cause(), Remedy: c.Remedy()}, fields(c)})
+	return json.Marshal(jsonCondition{Sentences{Whole: c.String(), Cause: c.Cause(), Remedy: c.Remedy()}, plainCondition(c)})
 }
 
-// UnmarshalJSON keeps the sentences in [Condition.Decoded].
+// UnmarshalJSON decodes the fields, and keeps the rendered texts in [Condition.Decoded].
 func (c *Condition) UnmarshalJSON(data []byte) error {
-	var e encoded
+	var e jsonCondition
 	if err := json.Unmarshal(data, &e); err != nil {
 		return err
 	}
-	*c = Condition(e.fields)
+	*c = Condition(e.plainCondition)
 	c.Decoded = &e.Sentences
 	return nil
 }

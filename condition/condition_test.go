@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -12,57 +13,103 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/conditions.md")
 
-// TestThePageHasEveryCode holds docs/reference/conditions.md to the table.
+const pageIntroduction = `# Condition codes
+
+When a cluster is unhealthy, waits, or refuses a change, Quorate reports the reason with a code, such as 'RollHalted'.
+The code appears in brackets at the end of a commit status. It also appears in 'quorate check', the web UI, JSON output,
+notifications, the audit log and the metric 'quorate_waits_total'.
+
+## Codes that need a person
+
+The *author* commits to the repository. The *reviewer* approves pull requests. The *operator* runs Quorate, and has access to
+AWS and to the cluster. In the table, … stands for details that the message fills in.
+
+| code | who must act | cause | what to do |
+| --- | --- | --- | --- |
+`
+
+const selfResolvingIntroduction = `
+## Codes that end by themselves
+
+These codes report progress, explain a change in a plan, or say what Quorate or AWS is waiting for.
+If one lasts longer than you expect, run 'quorate check'.
+
+`
+
+var placeholders = regexp.MustCompile(`(\{[a-z]+\})+`)
+
+// renderPage returns the content of docs/reference/conditions.md.
+func renderPage() string {
+	var page strings.Builder
+	var selfResolving []string
+	page.WriteString(withBackticks(pageIntroduction))
+	for _, code := range slices.Sorted(maps.Keys(definitions)) {
+		def := definitions[code]
+		if !def.actor.Person() {
+			selfResolving = append(selfResolving, "`"+string(code)+"`")
+			continue
+		}
+		cause := def.explanation
+		if message := withEllipses(Of(code).Cause()); message != "" {
+			cause = "“" + message + "” " + cause
+		}
+		remedy := cmp.Or(withEllipses(def.remedy), "follow the advice in the message")
+		fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", code, def.actor, cause, remedy)
+	}
+	page.WriteString(withBackticks(selfResolvingIntroduction))
+	page.WriteString(strings.Join(selfResolving, ", ") + "\n")
+	return page.String()
+}
+
+// withBackticks replaces single quotes by backticks, which a raw string cannot contain.
+func withBackticks(text string) string { return strings.ReplaceAll(text, "'", "`") }
+
+// withEllipses replaces the parameters in text by ellipses. It returns "" if no words remain.
+func withEllipses(text string) string {
+	text = placeholders.ReplaceAllString(text, "…")
+	if !strings.ContainsFunc(text, unicode.IsLetter) {
+		return ""
+	}
+	return text
+}
+
+// TestThePageHasEveryCode checks that docs/reference/conditions.md matches the definitions.
 func TestThePageHasEveryCode(t *testing.T) {
 	const path = "../docs/reference/conditions.md"
-	var b strings.Builder
-	b.WriteString(`# Reasons, and what to do about them
-
-What a cluster waits for, what is refused and what is repaired each have a code. A commit status ends with
-it in brackets; ` + "`quorate check`" + `, JSON, pages, the audit log and the metric ` + "`quorate_waits_total`" + ` show it. Search this page for it, or the source: the code is where the reason arises.
-What is in braces is filled in. Without anything to do, it ends by itself. A code that says only {why} quotes an error, or a problem
-in a file with its line.
-
-| code | who can unblock it | what it says | why | what to do |
-| --- | --- | --- | --- | --- |
-`)
-	for _, code := range slices.Sorted(maps.Keys(table)) {
-		r := table[code]
-		says := strings.TrimRight(strings.TrimSuffix(r.says, "{do}"), " ;:,")
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", code, r.who, says, r.means, r.do)
-	}
+	want := renderPage()
 	if *update {
-		if err := os.WriteFile(path, []byte(b.String()), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(want), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if page, err := os.ReadFile(path); err != nil || string(page) != b.String() {
-		t.Errorf("%s is not what the table says: go test ./condition -update (%v)", path, err)
+	if page, err := os.ReadFile(path); err != nil || string(page) != want {
+		t.Errorf("%s is out of date: run go test ./condition -update (%v)", path, err)
 	}
 }
 
 func TestARowTellsWhoAndWhy(t *testing.T) {
-	for code, r := range table {
-		if r.who == "" || r.says == "" || r.means == "" || strings.Contains(r.says+r.means+r.do, "|") {
+	for code, r := range definitions {
+		if r.actor == "" || r.message == "" || r.explanation == "" || strings.Contains(r.message+r.explanation+r.remedy, "|") {
 			t.Errorf("%s: %+v", code, r)
 		}
-		if before, _, tells := strings.Cut(r.says, "{do}"); tells && (r.do == "" || before+"{do}" != r.says) {
+		if before, _, tells := strings.Cut(r.message, "{do}"); tells && (r.remedy == "" || before+"{do}" != r.message) {
 			t.Errorf("%s: what to do about it is not the end of its sentence", code)
 		}
-		if r.who.Person() && r.do == "" {
-			t.Errorf("%s: the %s is to do something, and is not told what", code, r.who)
+		if r.actor.Person() && r.remedy == "" {
+			t.Errorf("%s: the %s is to do something, and is not told what", code, r.actor)
 		}
 	}
 }
 
 func TestACauseStandsWithoutItsRemedy(t *testing.T) {
 	dangling := regexp.MustCompile(`\b(and|or|but|so|because|if|unless|until|when|while|after|before|as|at|by|for|from|in|of|to|with|without|that|the|an?)$`)
-	for code, r := range table {
-		if cause := Of(code).Cause(); strings.HasSuffix(r.says, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(r.says) || dangling.MatchString(cause) {
+	for code, r := range definitions {
+		if cause := Of(code).Cause(); strings.HasSuffix(r.message, "{do}") && !regexp.MustCompile(`[;:] \{do\}$`).MatchString(r.message) || dangling.MatchString(cause) {
 			t.Errorf("%s ends in mid-air: %q", code, cause)
 		}
 	}
@@ -96,11 +143,11 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 }
 
 func TestAPersonIsToldTheRemedy(t *testing.T) {
-	for code, r := range table {
-		if !r.who.Person() || r.says == "{why}" {
+	for code, r := range definitions {
+		if !r.actor.Person() || r.message == "{why}" {
 			continue
 		}
-		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, r.do) {
+		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, r.remedy) {
 			t.Errorf("%s says %q", code, got)
 		}
 	}

@@ -7,19 +7,19 @@ import (
 	"strings"
 )
 
-// A WaitError says that time ends a condition: a later reconcile gets further.
+// A WaitError means that a step cannot continue yet. It is not a failure: a later reconcile tries again.
 type WaitError struct {
 	Reason Condition
 	// Idle is set if nothing was changed before the wait.
 	Idle bool
-	// Refused is set if AWS said "not yet" to the call, which thus changed nothing.
+	// Refused is set if AWS rejected the call with a temporary error, so the call changed nothing.
 	Refused bool
 }
 
-// Wait is the error of a step that has to wait for the reason.
+// Wait returns a [*WaitError] with the given reason.
 func Wait(reason Condition) error { return &WaitError{Reason: reason} }
 
-// WaitIdle is [Wait] for a step that has changed nothing. It returns nil for the zero condition.
+// WaitIdle is like [Wait], for a step that has changed nothing. It returns nil if reason is the zero value.
 func WaitIdle(reason Condition) error {
 	if reason.Code == "" {
 		return nil
@@ -27,24 +27,24 @@ func WaitIdle(reason Condition) error {
 	return &WaitError{Reason: reason, Idle: true}
 }
 
-// IsWait reports whether the error is a [*WaitError].
+// IsWait reports whether err is or wraps a [*WaitError].
 func IsWait(err error) bool {
-	_, is := errors.AsType[*WaitError](err)
-	return is
+	_, ok := errors.AsType[*WaitError](err)
+	return ok
 }
 
 func (e *WaitError) Error() string { return "waiting: " + e.Reason.String() }
 
-// A FailureError says that time alone does not end a condition.
+// A FailureError means that a reconcile or a step failed, and that waiting alone does not help.
 type FailureError struct{ Reason Condition }
 
-// Fail is the error of a reconcile or a step that fails for the reason.
+// Fail returns a [*FailureError] with the given reason.
 func Fail(reason Condition) error { return &FailureError{reason} }
 
 func (e *FailureError) Error() string { return e.Reason.String() }
 
-// Recover turns a panic into a failure that names the place. Goroutines of a reconcile defer it: a bug
-// that one cluster meets must not end the service for all.
+// Recover turns a panic into a [*FailureError] with the file and line of the panic, and stores it in *err. Each goroutine of a
+// reconcile defers it, so that a bug that affects one cluster does not stop the service for all clusters.
 func Recover(err *error) {
 	bug := recover()
 	if bug == nil {
@@ -52,9 +52,9 @@ func Recover(err *error) {
 	}
 	callers := make([]uintptr, 16)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers)])
-	at, more := frames.Next()
-	for more && strings.HasPrefix(at.Function, "runtime.") {
-		at, more = frames.Next()
+	frame, more := frames.Next()
+	for more && strings.HasPrefix(frame.Function, "runtime.") {
+		frame, more = frames.Next()
 	}
-	*err = Fail(Of(ReconcileCrashed, "bug", fmt.Sprintf("%v, at %s:%d", bug, at.File, at.Line)))
+	*err = Fail(Of(ReconcileCrashed, "what", "the reconcile stopped", "detail", fmt.Sprintf("%v, at %s:%d", bug, frame.File, frame.Line)))
 }

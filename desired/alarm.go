@@ -12,54 +12,56 @@ import (
 // alarmsTopic is the annotation that names the SNS topic to which the cluster's alarms are sent.
 const alarmsTopic = "alarms-topic"
 
-// How long something must last until the alarm fires, in minutes.
+// How long a condition must last before its alarm fires.
 const (
-	// lostAfter is twice what a group takes to replace an instance: planned replacements are no news,
-	// and those that do not recover are.
-	lostAfter = 10
-	// unhealthyAfter leaves an API server time to start.
-	unhealthyAfter = 5
-	// downAfter leaves out a single bad minute.
-	downAfter = 3
+	// instancesLostMinutes is twice the time that a group takes to replace an instance, so that a planned replacement only
+	// fires the alarm if it fails.
+	instancesLostMinutes = 10
+	// apiUnhealthyMinutes gives an API server time to start.
+	apiUnhealthyMinutes = 5
+	// apiDownMinutes ignores a single bad minute.
+	apiDownMinutes = 3
 )
 
-// alarms watch what a cluster cannot be without: the instances with the etcd members, and the API.
-func (m manifest) alarms(made topology.Topology) []topology.Resource {
+// buildAlarms returns the CloudWatch alarms for the control-plane groups and the API load balancer. It returns nil unless
+// quorate.dev/alarms-topic is set.
+func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 	if !m.wantsAlarms() {
 		return nil
 	}
 	var alarms []topology.Resource
-	for _, g := range topology.ControlPlaneGroups(made) {
-		alarms = append(alarms, m.lostInstances(g))
+	for _, g := range topology.ControlPlaneGroups(rendered) {
+		alarms = append(alarms, m.lostInstancesAlarm(g))
 	}
-	for _, l := range topology.Of[topology.Listener](made) {
-		// With a certificate there are two: one ends TLS, the other reconciles it on.
-		if target, _ := topology.Find[topology.TargetGroup](made, l.TargetGroup); l.LoadBalancer.Name == m.qualified("api") && target.Port == portAPI {
-			alarms = append(alarms, m.unhealthyAPI(l), m.downAPI(l))
+	for _, l := range topology.Of[topology.Listener](rendered) {
+		// With a certificate there are two API listeners: one terminates TLS, and the other forwards it unchanged.
+		target, _ := topology.Find[topology.TargetGroup](rendered, l.TargetGroup)
+		if l.LoadBalancer.Name == m.qualifiedName("api") && target.Port == apiServerPort {
+			alarms = append(alarms, m.apiUnhealthyAlarm(l), m.apiDownAlarm(l))
 		}
 	}
 	return alarms
 }
 
-// portAPI is where the API servers listen.
-const portAPI = 443
+const apiServerPort = 443
 
 func (m manifest) wantsAlarms() bool {
 	return m.Metadata.Annotations[annotationPrefix+alarmsTopic] != ""
 }
 
-// markWatched lets the alarms be found again.
-func (m manifest) markWatched(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
+// withAlarmsTag adds a tag to a control-plane group that has alarms. The tag tells discovery to query CloudWatch.
+func (m manifest) withAlarmsTag(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
 	if g.Role() != kopsspec.ControlPlane || !m.wantsAlarms() {
 		return tags
 	}
 	return tags.With(topology.Tags{topology.TagAlarms: "true"})
 }
 
-// lostInstances fires also when the metric stops, as it does when the group is gone.
-func (m manifest) lostInstances(g topology.AutoScalingGroup) topology.Alarm {
+// lostInstancesAlarm returns an alarm that fires when a group has fewer instances in service than its minimum. It also fires
+// when the metric has no data, which happens when the group is deleted.
+func (m manifest) lostInstancesAlarm(g topology.AutoScalingGroup) topology.Alarm {
 	name := g.Tags[topology.TagGroup]
-	a := m.alarm("instances-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), lostAfter)
+	a := m.newAlarm("instances-lost/"+name, fmt.Sprintf("Control-plane instances of %s are gone and were not replaced: its etcd members are missing.", name), instancesLostMinutes)
 	a.Watches = g.Ref()
 	a.Namespace = topology.NamespaceAutoScaling
 	a.Metric = "GroupInServiceInstances"
@@ -70,10 +72,10 @@ func (m manifest) lostInstances(g topology.AutoScalingGroup) topology.Alarm {
 	return a
 }
 
-// unhealthyAPI takes the worst of the load balancer's zones, and downAPI the best: without cross-zone
-// balancing each zone counts its own targets, and one without any has none that could be healthy.
-func (m manifest) unhealthyAPI(l topology.Listener) topology.Alarm {
-	a := m.apiAlarm("api-unhealthy/", l, "API servers do not answer the load balancer, which sends clients to the others.", unhealthyAfter)
+// apiUnhealthyAlarm returns an alarm that fires when any API server fails the load balancer's health check. It uses the maximum
+// over the zones, because without cross-zone load balancing each zone counts only its own targets.
+func (m manifest) apiUnhealthyAlarm(l topology.Listener) topology.Alarm {
+	a := m.newAPIAlarm("api-unhealthy/", l, "API servers do not answer the load balancer, which sends clients to the others.", apiUnhealthyMinutes)
 	a.Metric = "UnHealthyHostCount"
 	a.Statistic = "Maximum"
 	a.Comparison = topology.AtLeast
@@ -82,8 +84,10 @@ func (m manifest) unhealthyAPI(l topology.Listener) topology.Alarm {
 	return a
 }
 
-func (m manifest) downAPI(l topology.Listener) topology.Alarm {
-	a := m.apiAlarm("api-down/", l, "No API server answers the load balancer: the API is down.", downAfter)
+// apiDownAlarm returns an alarm that fires when no API server is healthy. It uses the maximum over the zones, because a zone
+// without targets always reports zero healthy ones.
+func (m manifest) apiDownAlarm(l topology.Listener) topology.Alarm {
+	a := m.newAPIAlarm("api-down/", l, "No API server answers the load balancer: the API is down.", apiDownMinutes)
 	a.Metric = "HealthyHostCount"
 	a.Statistic = "Maximum"
 	a.Comparison = topology.LessThan
@@ -92,28 +96,33 @@ func (m manifest) downAPI(l topology.Listener) topology.Alarm {
 	return a
 }
 
-func (m manifest) apiAlarm(prefix string, l topology.Listener, description string, minutes int) topology.Alarm {
-	a := m.alarm(prefix+l.TargetGroup.Name, description, minutes)
+// newAPIAlarm returns an alarm on the target group of a listener. The caller sets the metric and the threshold.
+func (m manifest) newAPIAlarm(prefix string, l topology.Listener, description string, minutes int) topology.Alarm {
+	a := m.newAlarm(prefix+l.TargetGroup.Name, description, minutes)
 	a.Watches = l.TargetGroup
 	a.LoadBalancer = l.LoadBalancer
 	a.Namespace = topology.NamespaceNetworkELB
 	return a
 }
 
-func (m manifest) alarm(name, description string, minutes int) topology.Alarm {
+// newAlarm returns an alarm that notifies the cluster's SNS topic once its condition has lasted the given number of minutes.
+// The alarm is disabled while the cluster is stopped.
+func (m manifest) newAlarm(name, description string, minutes int) topology.Alarm {
 	name = topology.AlarmPrefix(m.Name()) + name
 	topic := []string{m.Metadata.Annotations[annotationPrefix+alarmsTopic]}
 	return topology.Alarm{
 		Name: name, Description: description, Period: 60, Periods: minutes, Datapoints: minutes,
-		AlarmActions: topic, OKActions: topic, Enabled: !m.isStopped(), Tags: topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)), Ownership: topology.Owned,
+		AlarmActions: topic, OKActions: topic, Enabled: !m.isStopped(),
+		Tags: topology.Tags(m.Spec.CloudLabels).With(topology.BaseTags(m.Name(), name)), Ownership: topology.Owned,
 	}
 }
 
-// topicARN is a standard or FIFO topic of SNS.
+// topicARN matches the ARN of a standard or FIFO SNS topic, and captures its partition and region.
 var topicARN = regexp.MustCompile(`^arn:(aws[a-z-]*):sns:([a-z0-9-]+):[0-9]{12}:[A-Za-z0-9_-]{1,256}(\.fifo)?$`)
 
-// isTopic takes topics of any account; CloudWatch sends within its own region only.
-func isTopic(m manifest, value string) string {
+// validateTopicARN accepts an SNS topic of any account. It must be in the cluster's region, because CloudWatch does not notify
+// across regions.
+func validateTopicARN(m manifest, value string) string {
 	parts := topicARN.FindStringSubmatch(value)
 	switch {
 	case parts == nil:

@@ -12,7 +12,7 @@ func TestThePageOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
 	for heading, known := range map[string]map[string]annotation{"On the Cluster": clusterAnnotations, "On an InstanceGroup": groupAnnotations} {
 		var rows [][]string
 		for _, name := range slices.Sorted(maps.Keys(known)) {
-			rows = append(rows, []string{"`" + annotationPrefix + name + "`", known[name].value, known[name].does})
+			rows = append(rows, []string{"`" + annotationPrefix + name + "`", known[name].valueDoc, known[name].description})
 		}
 		doctest.Table(t, "../docs/reference/annotations.md", heading, rows, *update)
 	}
@@ -24,7 +24,7 @@ func TestTheSchemaOfAnnotationsIsWrittenFromTheirTables(t *testing.T) {
 	for i, known := range []map[string]annotation{clusterAnnotations, groupAnnotations} {
 		properties := object{}
 		for name, a := range known {
-			properties[annotationPrefix+name] = object{"type": "string", "description": doctest.Description(a.does + ". Value: " + a.value)}
+			properties[annotationPrefix+name] = object{"type": "string", "description": doctest.Description(a.description + ". Value: " + a.valueDoc)}
 		}
 		annotations := object{"properties": properties, "propertyNames": object{"anyOf": []object{
 			{"enum": slices.Sorted(maps.Keys(properties))}, {"not": object{"pattern": "^quorate\\.dev/"}},

@@ -8,7 +8,7 @@ import (
 const verifyBackups = "verify-backups"
 
 const (
-	// defaultVerifyInterval is what "true" stands for.
+	// defaultVerifyInterval applies if the annotation's value is "true".
 	defaultVerifyInterval = 6 * time.Hour
 	// minVerifyInterval is how often etcd-manager takes a backup by default.
 	minVerifyInterval = 15 * time.Minute
@@ -25,7 +25,7 @@ func parseVerifyInterval(value string) time.Duration {
 	return 0
 }
 
-func isVerifyInterval(_ manifest, value string) string {
+func validateVerifyInterval(_ manifest, value string) string {
 	if value == "false" || parseVerifyInterval(value) > 0 {
 		return ""
 	}

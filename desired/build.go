@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Problem is something that a manifest's author can fix, with its place in the file.
+// Problem is an error or warning about a manifest, with its position in the file.
 type Problem = kopsspec.Problem
 
 // The severities of a [Problem].
@@ -21,53 +21,54 @@ const (
 	Warning = kopsspec.Warning
 )
 
-// File is a manifest file. Its name is only used to say where a problem is.
+// File is a manifest file. Its name appears in problems, and decides which cluster an addon belongs to.
 type File struct {
 	Name string
 	Data []byte
 }
 
-// Cluster is what the manifests of one cluster want.
+// Cluster is the desired state of one cluster, as its manifests describe it.
 type Cluster struct {
 	// Name is the DNS name of the cluster.
 	Name string
-	// File is where the Cluster document stands.
+	// File is the file that contains the Cluster document.
 	File string
-	// Region is the AWS region that all its zones are in.
+	// Region is the AWS region of the cluster's zones.
 	Region string
-	// Digest stands for what the manifests say: any change of theirs but layout and comments changes it.
+	// Digest is a hash of the manifests' content. Changes of layout and comments do not affect it.
 	Digest string
-	// SpecDigest is Digest without quorate.dev/confirm: a commit that only confirms something asks for no other cluster.
+	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only adds a confirmation does not change it.
 	SpecDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
 	// FollowedImages lists the AMIs of the groups with quorate.dev/follow-image; see [Cluster.WithImages].
 	FollowedImages string
-	// KubernetesVersion is as the manifest writes it, or as [Cluster.At] was told.
+	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.At] has overridden it.
 	KubernetesVersion string
-	// UpgradeSteps are the versions to go through on the way there, by minor version: those of quorate.dev/upgrade-steps, to which a
-	// plan adds the others. ReviewedSteps are those that the plan of a pull request showed for the same manifests.
+	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of
+	// quorate.dev/upgrade-steps, and a plan adds the missing ones. ReviewedSteps are the steps that the plan of a pull request
+	// showed for the same manifests.
 	UpgradeSteps, ReviewedSteps map[int]string
-	// Policy is what the annotations of the Cluster document say.
+	// Policy has the settings from the annotations of the Cluster document.
 	Policy Policy
-	// Rolling is how the instances of each group are replaced.
+	// Rolling has the rolling update settings of each Auto Scaling group.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Topology is what is wanted on AWS. It is empty before kops was asked; see [Cluster.Want].
+	// Topology has the desired AWS resources. It is empty until kops has rendered the cluster; see [Cluster.Want].
 	Topology topology.Topology
-	// ConfigBase is the folder of the cluster in its state store, a URL.
+	// ConfigBase is the URL of the cluster's folder in its state store.
 	ConfigBase string
 	// API is the public name of the API servers; empty for a cluster without DNS.
 	API string
 	// StoredManifests are the YAML documents that the state store has, and RenderedManifests those that kops would write there.
 	// Both are empty before the store was read.
 	StoredManifests, RenderedManifests []string
-	// Warnings are sentences about what kops made of the manifests that stop nothing.
+	// Warnings are messages about kops's rendering of the manifests. They do not block a plan.
 	Warnings []string
 
 	manifest manifest
 }
 
-// BackupStore is the URL of the folder in which etcd-manager keeps the backups and control files of an etcd cluster.
+// BackupStore returns the URL of the folder in which etcd-manager keeps the backups and control files of an etcd cluster.
 func (c Cluster) BackupStore(etcd string) string {
 	for _, e := range c.manifest.Spec.EtcdClusters {
 		if e.Name == etcd && e.Backups.Store != "" {
@@ -77,24 +78,24 @@ func (c Cluster) BackupStore(etcd string) string {
 	return strings.TrimRight(c.ConfigBase, "/") + "/backups/etcd/" + etcd
 }
 
-// DiscoveryStore is the URL of the folder with the documents of the service account issuer; it may be empty.
+// DiscoveryStore returns the URL of the folder with the service account issuer's discovery documents, or "" if there is none.
 func (c Cluster) DiscoveryStore() string {
 	return c.manifest.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore
 }
 
-// Elsewhere are the URLs of the keyStore and the secretStore where they are not at their usual places, by the names of
-// these: pki and secrets.
+// Elsewhere returns the URLs of spec.keyStore and spec.secretStore if they differ from their defaults below configBase. The
+// keys are the default folder names: "pki" and "secrets".
 func (c Cluster) Elsewhere() map[string]string {
-	elsewhere := map[string]string{}
+	stores := map[string]string{}
 	for name, url := range map[string]string{"pki": c.manifest.Spec.KeyStore, "secrets": c.manifest.Spec.SecretStore} {
 		if url = strings.TrimRight(url, "/"); url != "" && url != strings.TrimRight(c.ConfigBase, "/")+"/"+name {
-			elsewhere[name] = url
+			stores[name] = url
 		}
 	}
-	return elsewhere
+	return stores
 }
 
-// Images are the names of the images that instances boot from, sorted.
+// Images returns the names of the images that instances boot from, sorted and without duplicates.
 func (c Cluster) Images() (names []string) {
 	for _, t := range topology.Of[topology.LaunchTemplate](c.Topology) {
 		names = append(names, t.Image)
@@ -108,41 +109,40 @@ func (c Cluster) Images() (names []string) {
 	return slices.Compact(names)
 }
 
-// A Judge checks clusters by rules that are not in this package, as kops does. It returns the cluster with what it
-// adds, or problems. refused says that the cluster has an error already.
-type Judge func(c Cluster, refused bool) (Cluster, []Problem)
+// A Judge validates a cluster by rules outside this package, usually by running kops. It returns the cluster, to which it may
+// add, and any problems. hasErrors is true if the cluster has already failed validation.
+type Judge func(c Cluster, hasErrors bool) (Cluster, []Problem)
 
-// Build reads the manifests of any number of clusters. It returns the clusters that have no error,
-// sorted by name, and every problem of all files, as [kopsspec.SortProblems] orders them; a warning does not hold a
-// cluster back.
+// Build reads the manifests of any number of clusters. It returns the clusters that have no error, sorted by name, and the
+// problems of all files, in the order of [kopsspec.SortProblems]. A warning does not exclude a cluster.
 func Build(files []File) ([]Cluster, []Problem) { return BuildIn("", files, nil) }
 
-// BuildIn is [Build] for manifests that are kept in a kops state store, such as s3://BUCKET: a cluster without
-// configBase has its folder there. The problems are also those of the judge, if there is one, but for places that have
-// an error already. The judge never sees a cluster with a location that is not allowed.
+// BuildIn is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not nil,
+// its problems are returned too, except at positions that already have an error. judge is not called for a cluster that is
+// unsafe for kops to read, such as one that names a local path.
 func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
 	return BuildChecked(store, files, nil, judge)
 }
 
-// BuildChecked is [BuildIn], and also finds the fields that kops does not know or that have the wrong type for it. schemaOf may
-// be nil.
+// BuildChecked is like [BuildIn], and also reports fields that kops does not know or that have the wrong type. If schemaOf is
+// nil, it skips that check.
 func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
-	for _, m := range assemble(store, files, schemaOf, &r) {
+	for _, m := range assembleManifests(store, files, schemaOf, &r) {
 		before := len(r.problems)
 		for _, rule := range rules {
 			rule.check(m, &r)
 		}
-		c := m.cluster()
-		refused := slices.ContainsFunc(r.problems[before:], isError) || m.broken
-		if judge != nil && m.Spec.CloudProvider == aws && m.safeForKops() {
-			var more []Problem
-			c, more = judge(c, refused)
-			r.addElsewhere(more)
-			refused = refused || len(more) > 0
+		c := m.toCluster()
+		hasErrors := slices.ContainsFunc(r.problems[before:], isError) || m.hasDecodeErrors
+		if judge != nil && m.Spec.CloudProvider == cloudProviderAWS && m.isSafeForKops() {
+			var externalProblems []Problem
+			c, externalProblems = judge(c, hasErrors)
+			r.addUnlessDuplicate(externalProblems)
+			hasErrors = hasErrors || len(externalProblems) > 0
 		}
-		if !refused {
+		if !hasErrors {
 			clusters = append(clusters, c)
 		}
 	}
@@ -151,34 +151,35 @@ func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) 
 	return clusters, slices.Compact(r.problems)
 }
 
-func (m manifest) cluster() Cluster {
+// toCluster converts a manifest to a [Cluster] that has no topology yet.
+func (m manifest) toCluster() Cluster {
 	return Cluster{
 		Name: m.Name(), File: m.Source.At("").File, Region: m.region, Digest: m.digest(), SpecDigest: m.specDigest(),
-		Policy: m.policy(), Rolling: m.rollingUpdates(), KubernetesVersion: m.Spec.KubernetesVersion, UpgradeSteps: m.upgradeSteps(),
+		Policy: m.readPolicy(), Rolling: m.rollingUpdates(), KubernetesVersion: m.Spec.KubernetesVersion, UpgradeSteps: m.upgradeSteps(),
 		ConfigBase: m.Spec.ConfigBase, API: m.apiName(), manifest: m,
 	}
 }
 
-// apiName is what kops puts into a kubeconfig.
+// apiName returns the DNS name of the API that kops writes into a kubeconfig, or "" for a cluster without DNS records.
 func (m manifest) apiName() string {
 	if !m.publishesDNS() {
 		return ""
 	}
-	return recordName(m.publicName())
+	return normalizeDNSName(m.publicName())
 }
 
 // A Balancer is the load balancer in front of the API servers.
 type Balancer struct {
-	// AWSName is what AWS calls it; empty for none.
+	// AWSName is the load balancer's name in AWS. It is empty if the cluster has no load balancer.
 	AWSName string
-	// Classic tells one of the first generation.
+	// Classic is true for a Classic Load Balancer.
 	Classic bool
-	// EndsTLS is set if the load balancer has a certificate of AWS's at port 443. Client certificates do not get
-	// through it there.
+	// EndsTLS is true if the load balancer terminates TLS on port 443 with a certificate from AWS. Client certificates do not
+	// work on that port.
 	EndsTLS bool
 }
 
-// Balancer is the one that the manifest asks for.
+// Balancer returns the API load balancer that the manifest configures, or the zero value if there is none.
 func (c Cluster) Balancer() Balancer {
 	lb := c.manifest.apiBalancer()
 	if lb == nil {
@@ -196,8 +197,9 @@ func (c Cluster) HasEtcd(name string) bool {
 // report collects problems.
 type report struct{ problems []Problem }
 
-// unread reports that a document of the folder could not be read, so that the rest of it is unknown.
-func (r *report) unread(folder string) bool {
+// hasUnreadableDocument reports whether a file in the folder has an error that concerns a whole document. The content of such a
+// document is unknown.
+func (r *report) hasUnreadableDocument(folder string) bool {
 	return slices.ContainsFunc(r.problems, func(p Problem) bool {
 		return isError(p) && p.Path == "" && path.Dir(p.File) == folder
 	})
@@ -211,16 +213,17 @@ func (r *report) warnf(s kopsspec.Source, path, format string, args ...any) {
 	r.add(s.Problem(Warning, path, fmt.Sprintf(format, args...)))
 }
 
-// addElsewhere leaves out what is at a place that has an error already: one mistake is one problem.
-func (r *report) addElsewhere(ps []Problem) {
-	place := func(p Problem) Problem { p.Message = ""; return p }
-	taken := map[Problem]bool{}
+// addUnlessDuplicate adds the problems, but skips those at a position that already has a problem of the same kind. This keeps
+// one mistake from being reported twice.
+func (r *report) addUnlessDuplicate(problems []Problem) {
+	withoutMessage := func(p Problem) Problem { p.Message = ""; return p }
+	seen := map[Problem]bool{}
 	for _, p := range r.problems {
-		taken[place(p)] = true
+		seen[withoutMessage(p)] = true
 	}
-	for _, p := range ps {
-		if !taken[place(p)] {
-			taken[place(p)] = true
+	for _, p := range problems {
+		if !seen[withoutMessage(p)] {
+			seen[withoutMessage(p)] = true
 			r.add(p)
 		}
 	}
@@ -230,8 +233,8 @@ func (r *report) add(ps ...Problem) { r.problems = append(r.problems, ps...) }
 
 func isError(p Problem) bool { return p.Severity == Error }
 
-// Brief says in one sentence why files cannot be used; empty without a problem. The short form gives up the YAML path,
-// because the line says where it is.
+// Brief summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns the zero
+// value if there are none. The short form omits the YAML path if there is a line number.
 func Brief(problems []Problem) condition.Long {
 	if len(problems) == 0 {
 		return condition.Long{}

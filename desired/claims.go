@@ -27,23 +27,25 @@ const (
 	claimLoadBalancer    = "load-balancer"
 )
 
-// shareable leaves out what two clusters can never use together: they would overwrite each other's manifests or etcd.
-var shareable = []string{claimKeyStore, claimSecretStore, claimDiscoveryStore, claimDNSName, claimInstanceProfile, claimSecurityGroup, claimLoadBalancer}
+// shareableKinds are the kinds that quorate.dev/share accepts. The other kinds can never be shared: the clusters would
+// overwrite each other's manifests or etcd data.
+var shareableKinds = []string{claimKeyStore, claimSecretStore, claimDiscoveryStore, claimDNSName, claimInstanceProfile, claimSecurityGroup, claimLoadBalancer}
 
-// A Claim is something that belongs to one cluster, and that its manifests name or imply.
+// A Claim is a store, name or AWS resource that one cluster's manifests use, explicitly or by default. Other clusters may not
+// use it unless it is shared.
 type Claim struct {
 	Kind string `json:"kind"`
-	// Value is normalized. That of a store is a URL without a slash at the end, and stands for everything below it.
+	// Value is the normalized name. For a store it is a URL without a trailing slash, and covers everything below that URL.
 	Value string `json:"value"`
 	// Group and Field say where the manifests make the claim. Group is empty for the Cluster document.
 	Group string `json:"-"`
 	Field string `json:"-"`
 }
 
-// IsStore reports whether the claim is of a folder in S3.
+// IsStore reports whether the claim is for a folder in S3.
 func (c Claim) IsStore() bool { return strings.HasSuffix(c.Kind, "-store") }
 
-// Contains reports whether c includes all of other. Stores of different kinds are compared, too.
+// Contains reports whether c covers all of other. Two stores are compared by URL, even if their kinds differ.
 func (c Claim) Contains(other Claim) bool {
 	if c.IsStore() && other.IsStore() {
 		return strings.HasPrefix(other.Value+"/", c.Value+"/")
@@ -54,7 +56,7 @@ func (c Claim) Contains(other Claim) bool {
 // Overlaps reports whether one of the claims contains the other.
 func (c Claim) Overlaps(other Claim) bool { return c.Contains(other) || other.Contains(c) }
 
-// Claims are those of one cluster.
+// Claims are all claims of one cluster.
 type Claims struct {
 	// Cluster is empty for a cluster whose manifests cannot be read.
 	Cluster string  `json:"cluster"`
@@ -63,37 +65,36 @@ type Claims struct {
 	Shares []string `json:"shares,omitempty"`
 }
 
-// Without returns the items that owned does not have.
+// Without returns the items that are not in owned. It compares kinds and values.
 func (c Claims) Without(owned []Claim) []Claim {
 	return slices.DeleteFunc(slices.Clone(c.Items), func(item Claim) bool {
 		return slices.ContainsFunc(owned, func(h Claim) bool { return h.Kind == item.Kind && h.Value == item.Value })
 	})
 }
 
-// shares reports whether the cluster has the claim, and lets a guest use it.
-func (c Claims) shares(claim Claim, guest string) bool {
+// sharesWith reports whether the cluster owns the claim and allows the guest cluster to use it.
+func (c Claims) sharesWith(claim Claim, guest string) bool {
 	return slices.Contains(c.Shares, claim.Kind+"="+guest) &&
 		slices.ContainsFunc(c.Items, func(own Claim) bool { return own.Kind == claim.Kind && own.Contains(claim) })
 }
 
-// A Conflict is a claim of something that another cluster has.
+// A Conflict is a claim that overlaps a claim of another cluster.
 type Conflict struct {
 	Claim Claim
-	// Owner is [Claims.Cluster].
+	// Owner is the name of the other cluster; see [Claims.Cluster].
 	Owner string
 }
 
 // Shareable reports whether the owner could allow the claim with quorate.dev/share.
-func (c Conflict) Shareable() bool { return slices.Contains(shareable, c.Claim.Kind) }
+func (c Conflict) Shareable() bool { return slices.Contains(shareableKinds, c.Claim.Kind) }
 
-// FindConflict returns the first of a cluster's new claims that another cluster holds and does not share with it. A holder
-// that is itself only a guest of a sharing cluster has no say.
+// FindConflict returns the first of a cluster's new claims that overlaps a claim of another cluster and is not shared. Two
+// clusters do not conflict if a third one shares the claim with both.
 func FindConflict(cluster string, claims []Claim, others []Claims) (Conflict, bool) {
 	for _, claim := range claims {
 		for _, holder := range others {
-			if holder.Cluster != cluster && slices.ContainsFunc(holder.Items, claim.Overlaps) && !slices.ContainsFunc(others, func(owner Claims) bool {
-				return owner.shares(claim, cluster) && (owner.Cluster == holder.Cluster || owner.shares(claim, holder.Cluster))
-			}) {
+			overlaps := holder.Cluster != cluster && slices.ContainsFunc(holder.Items, claim.Overlaps)
+			if overlaps && !isSharedBetween(claim, cluster, holder.Cluster, others) {
 				return Conflict{claim, holder.Cluster}, true
 			}
 		}
@@ -101,13 +102,21 @@ func FindConflict(cluster string, claims []Claim, others []Claims) (Conflict, bo
 	return Conflict{}, false
 }
 
-// Claims are what the manifests claim.
-func (c Cluster) Claims() Claims {
-	return Claims{Cluster: c.Name, Items: c.manifest.claims(), Shares: Shares(c.manifest.Metadata.Annotations)}
+// isSharedBetween reports whether one of the owners shares the claim with the guest cluster, and either is the holder or
+// shares the claim with the holder too.
+func isSharedBetween(claim Claim, guest, holder string, owners []Claims) bool {
+	return slices.ContainsFunc(owners, func(owner Claims) bool {
+		return owner.sharesWith(claim, guest) && (owner.Cluster == holder || owner.sharesWith(claim, holder))
+	})
 }
 
-// StoredClaims are the claims of the manifests in a folder of a state store: its config, and any of its instance groups. The
-// manifests need not be valid. found is false if they have no Cluster document.
+// Claims returns the claims of the cluster's manifests, and what the cluster shares.
+func (c Cluster) Claims() Claims {
+	return Claims{Cluster: c.Name, Items: c.manifest.collectClaims(), Shares: Shares(c.manifest.Metadata.Annotations)}
+}
+
+// StoredClaims returns the claims of the manifests in a folder of a state store. files are its config and any of its instance
+// groups, and need not be valid. found is false if they have no Cluster document.
 func StoredClaims(folder string, files []File) (claims Claims, found bool) {
 	var m manifest
 	for _, f := range files {
@@ -119,10 +128,11 @@ func StoredClaims(folder string, files []File) (claims Claims, found bool) {
 		m.groups = append(m.groups, docs.InstanceGroups...)
 	}
 	m.Spec.ConfigBase = cmp.Or(m.Spec.ConfigBase, folder)
-	return Claims{Cluster: m.Name(), Items: append(m.claims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)})}, found
+	return Claims{Cluster: m.Name(), Items: append(m.collectClaims(), Claim{Kind: ClaimStateStore, Value: NormalizeStore(folder)})}, found
 }
 
-// NormalizeStore gives all spellings of a folder one URL. Like kops, it decodes escapes and cleans the path.
+// NormalizeStore returns the canonical URL of a folder. Like kops, it decodes escapes and cleans the path. Text that is not a
+// URL with a host is returned unchanged.
 func NormalizeStore(store string) string {
 	u, err := url.Parse(store)
 	if err != nil || u.Host == "" {
@@ -131,9 +141,10 @@ func NormalizeStore(store string) string {
 	return u.Scheme + "://" + strings.ToLower(u.Host) + strings.TrimSuffix(path.Clean("/"+u.Path), "/")
 }
 
-// claimList collects claims, each once.
+// claimList collects claims without duplicates.
 type claimList []Claim
 
+// add appends a claim, unless its value is empty or already claimed. It normalizes the URL of a store.
 func (l *claimList) add(kind, value, group, field string) {
 	claim := Claim{Kind: kind, Value: value, Group: group, Field: field}
 	if claim.IsStore() {
@@ -144,7 +155,7 @@ func (l *claimList) add(kind, value, group, field string) {
 	}
 }
 
-// addFields adds the values that a pattern of [stringsAt] selects.
+// addFields adds a claim for each string in spec that matches the pattern; see [stringsAt].
 func (l *claimList) addFields(kind string, spec map[string]any, group, pattern string) {
 	values := stringsAt(spec, "spec", pattern)
 	for _, field := range slices.Sorted(maps.Keys(values)) {
@@ -152,7 +163,8 @@ func (l *claimList) addFields(kind string, spec map[string]any, group, pattern s
 	}
 }
 
-// addTags claims the names of other clusters whose ownership tags are set: kops and etcd-manager find resources by these.
+// addTags claims the cluster names that appear in ownership tags among cloudLabels. kops and etcd-manager find a cluster's
+// resources by these tags.
 func (l *claimList) addTags(labels map[string]string, group string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		if name, is := strings.CutPrefix(key, topology.OwnershipTag("")); is && labels[key] == string(topology.Owned) {
@@ -162,8 +174,9 @@ func (l *claimList) addTags(labels map[string]string, group string) {
 	l.add(claimName, labels[topology.TagCluster], group, kopsspec.Join("spec.cloudLabels", topology.TagCluster))
 }
 
-// claims leaves out the resources that AWS tags with their cluster: Quorate never takes those for another cluster's.
-func (m manifest) claims() []Claim {
+// collectClaims returns the claims of the manifests. It omits resources that are tagged with their cluster on AWS, because
+// Quorate never mistakes those for another cluster's.
+func (m manifest) collectClaims() []Claim {
 	var l claimList
 	base := strings.TrimRight(m.Spec.ConfigBase, "/")
 	l.add(ClaimStateStore, base, "", "spec.configBase")
@@ -179,14 +192,14 @@ func (m manifest) claims() []Claim {
 	l.add(claimName, m.Name(), "", "metadata.name")
 	l.addTags(m.Spec.CloudLabels, "")
 	if m.publishesDNS() {
-		l.add(claimDNSName, recordName(m.publicName()), "", "spec.masterPublicName")
-		l.add(claimDNSName, recordName(m.Spec.Topology.Bastion.PublicName), "", "spec.topology.bastion.bastionPublicName")
+		l.add(claimDNSName, normalizeDNSName(m.publicName()), "", "spec.masterPublicName")
+		l.add(claimDNSName, normalizeDNSName(m.Spec.Topology.Bastion.PublicName), "", "spec.topology.bastion.bastionPublicName")
 		for _, prefix := range []string{"api.internal", "kops-controller.internal"} {
-			l.add(claimDNSName, recordName(m.qualified(prefix)), "", "metadata.name")
+			l.add(claimDNSName, normalizeDNSName(m.qualifiedName(prefix)), "", "metadata.name")
 		}
 	}
 	for _, role := range []string{"masters", "apiservers", "nodes", "bastions"} {
-		l.add(claimInstanceProfile, strings.ToLower(m.qualified(role)), "", "metadata.name")
+		l.add(claimInstanceProfile, strings.ToLower(m.qualifiedName(role)), "", "metadata.name")
 	}
 	l.addFields(claimSecurityGroup, m.Raw, "", "api.loadBalancer.securityGroupOverride")
 	for _, g := range m.groups {
@@ -200,17 +213,17 @@ func (m manifest) claims() []Claim {
 	return l
 }
 
-const share = "share"
+const shareAnnotation = "share"
 
-// Shares reads quorate.dev/share from the annotations of a Cluster.
+// Shares returns the KIND=CLUSTER entries of quorate.dev/share, given the annotations of a Cluster document.
 func Shares(annotations map[string]string) []string {
-	return splitList(annotations[annotationPrefix+share])
+	return splitList(annotations[annotationPrefix+shareAnnotation])
 }
 
-func isShares(_ manifest, value string) string {
+func validateShares(_ manifest, value string) string {
 	for _, entry := range splitList(value) {
-		if kind, cluster, _ := strings.Cut(entry, "="); !slices.Contains(shareable, kind) || cluster == "" {
-			return strconv.Quote(entry) + " is not KIND=CLUSTER; the kinds are " + strings.Join(shareable, ", ")
+		if kind, cluster, _ := strings.Cut(entry, "="); !slices.Contains(shareableKinds, kind) || cluster == "" {
+			return strconv.Quote(entry) + " is not KIND=CLUSTER; the kinds are " + strings.Join(shareableKinds, ", ")
 		}
 	}
 	return ""

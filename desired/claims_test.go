@@ -73,7 +73,7 @@ func TestOnlyTheOwnerShares(t *testing.T) {
 
 func TestAStoreCannotMatchOthersInAnIAMPolicy(t *testing.T) {
 	for _, store := range []string{"s3://state/pro*", "s3://state/%2a", "s3://state/${aws:userid}", "s3://state/.quorate/prod"} {
-		if isStore(store) {
+		if isStoreURL(store) {
 			t.Errorf("%s is accepted", store)
 		}
 	}

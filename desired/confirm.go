@@ -8,7 +8,8 @@ import (
 
 const confirmAnnotation = "confirm"
 
-// replacedAnnotations say where to find the ID that takes the place of each.
+// replacedAnnotations are the former annotations that quorate.dev/confirm replaces. Each value tells the user where to find the
+// ID to write instead.
 var replacedAnnotations = map[string]string{
 	"confirm-plan":       "copy the ID that quorate plan prints for the first plan",
 	"override-preflight": "copy the ID that quorate plan prints when the preflight refuses it",
@@ -18,20 +19,20 @@ var replacedAnnotations = map[string]string{
 	"resume":             "copy the ID from the status of the halted rollout",
 }
 
-// isConfirmations accepts any text: an ID that matches nothing is harmless, and an error would hold up the other changes.
-func isConfirmations(manifest, string) string { return "" }
+// validateConfirmations accepts any text. An ID that matches nothing is harmless, and an error would block other changes.
+func validateConfirmations(manifest, string) string { return "" }
 
-// Confirmations returns the IDs that were given for the cluster.
+// Confirmations returns the confirmation IDs that the user gave, scoped to this cluster's name, region and state store.
 func (c Cluster) Confirmations() confirm.Scope {
 	return confirm.Scope{Cluster: c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase), Given: c.Policy.Confirm}
 }
 
-// specDigest is the digest of the manifests without their confirmations.
+// specDigest returns the digest of the manifests without quorate.dev/confirm.
 func (m manifest) specDigest() string {
 	m.Metadata.Annotations = maps.Clone(m.Metadata.Annotations)
 	delete(m.Metadata.Annotations, confirm.Annotation)
 	if len(m.Metadata.Annotations) == 0 {
-		m.Metadata.Annotations = nil // as if there had never been any
+		m.Metadata.Annotations = nil // an empty map and a nil map hash differently
 	}
 	return m.digest()
 }

@@ -7,24 +7,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// placeholderTTL is the time to live, in seconds, of records that the dns-controller will keep.
+// placeholderTTL is the TTL, in seconds, of the placeholder records that dns-controller later updates.
 const placeholderTTL = 10
 
-var placeholders = map[string]string{"A": topology.PlaceholderIPv4, "AAAA": topology.PlaceholderIPv6}
+// placeholderAddresses are the initial values of placeholder records, by record type.
+var placeholderAddresses = map[string]string{"A": topology.PlaceholderIPv4, "AAAA": topology.PlaceholderIPv6}
 
-// hostedZone is the zone that the manifest names, or else the one that the cluster's name lies in.
+// hostedZone returns the zone named by spec.dnsZone, or else the zone that encloses the cluster's name.
 func (m manifest) hostedZone() topology.HostedZone {
 	zone := topology.HostedZone{Name: m.Spec.DNSZone, Private: m.Spec.Topology.DNS.Type == "Private"}
 	if zone.Name == "" {
 		zone.Name = m.Name()
 		zone.Enclosing = true
 	} else if !zone.IsID() {
-		zone.Name = recordName(zone.Name)
+		zone.Name = normalizeDNSName(zone.Name)
 	}
 	return zone
 }
 
-// HostedZone is where the cluster keeps its records; zero if it has none.
+// HostedZone returns the Route 53 zone of the cluster's records, or the zero value if the cluster has no records.
 func (c Cluster) HostedZone() topology.HostedZone {
 	if !c.manifest.publishesDNS() {
 		return topology.HostedZone{}
@@ -32,61 +33,61 @@ func (c Cluster) HostedZone() topology.HostedZone {
 	return c.manifest.hostedZone()
 }
 
-// dnsRecords are the names under which the cluster is reached. kops writes both types for a load balancer, whatever
-// addresses it has; the others are for the dns-controller to fill.
-func (m manifest) dnsRecords(made topology.Topology) []topology.Resource {
+// dnsRecords returns the cluster's DNS records. As in kops, a name that points to a load balancer gets both an A and an AAAA
+// alias, whichever addresses the load balancer has. Other names get placeholders for dns-controller to update.
+func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 	if !m.publishesDNS() {
 		return nil
 	}
 	var records []topology.Resource
-	add := func(name string, to topology.Ref, types ...string) {
-		if !to.IsZero() {
+	add := func(name string, aliasTarget topology.Ref, types ...string) {
+		if !aliasTarget.IsZero() {
 			types = []string{"A", "AAAA"}
 		}
 		for _, typ := range types {
-			r := topology.DNSRecord{Name: recordName(name), Type: typ, Zone: m.hostedZone(), Alias: to, Ownership: topology.Owned}
-			if to.IsZero() {
-				r.Values = []string{placeholders[typ]}
+			r := topology.DNSRecord{Name: normalizeDNSName(name), Type: typ, Zone: m.hostedZone(), Alias: aliasTarget, Ownership: topology.Owned}
+			if aliasTarget.IsZero() {
+				r.Values = []string{placeholderAddresses[typ]}
 				r.TTL = placeholderTTL
 			}
 			records = append(records, r)
 		}
 	}
-	public := []string{"A"}
-	addresses := "A"
-	if m.ipv6Only() {
-		public = append(public, "AAAA")
-		addresses = "AAAA"
+	publicTypes := []string{"A"}
+	internalType := "A"
+	if m.isIPv6Only() {
+		publicTypes = append(publicTypes, "AAAA")
+		internalType = "AAAA"
 	}
-	api := m.loadBalancer(made, "api")
-	internal := topology.Ref{}
+	api := m.findLoadBalancer(rendered, "api")
+	internalTarget := topology.Ref{}
 	if lb := m.Spec.API.LoadBalancer; lb != nil && lb.UseForInternalAPI {
-		internal = api
+		internalTarget = api
 	}
-	add(m.publicName(), api, public...)
-	add(m.qualified("api.internal"), internal, addresses)
-	add(m.qualified("kops-controller.internal"), topology.Ref{}, addresses)
-	if bastion := m.loadBalancer(made, "bastion"); m.Spec.Topology.Bastion.PublicName != "" && !bastion.IsZero() {
+	add(m.publicName(), api, publicTypes...)
+	add(m.qualifiedName("api.internal"), internalTarget, internalType)
+	add(m.qualifiedName("kops-controller.internal"), topology.Ref{}, internalType)
+	if bastion := m.findLoadBalancer(rendered, "bastion"); m.Spec.Topology.Bastion.PublicName != "" && !bastion.IsZero() {
 		add(m.Spec.Topology.Bastion.PublicName, bastion)
 	}
 	return records
 }
 
-// loadBalancer is the one of that name that kops makes; zero if there is none.
-func (m manifest) loadBalancer(made topology.Topology, name string) topology.Ref {
+// findLoadBalancer returns the network or Classic load balancer NAME.CLUSTER that kops rendered, or a zero Ref.
+func (m manifest) findLoadBalancer(rendered topology.Topology, name string) topology.Ref {
 	for _, kind := range []topology.Kind{topology.KindLoadBalancer, topology.KindClassicELB} {
-		if _, there := made.Get(m.ref(kind, name)); there {
-			return m.ref(kind, name)
+		if _, found := rendered.Get(m.resourceRef(kind, name)); found {
+			return m.resourceRef(kind, name)
 		}
 	}
 	return topology.Ref{}
 }
 
-// publicName is the name of the API servers.
+// publicName returns the public DNS name of the API.
 func (m manifest) publicName() string { return cmp.Or(m.Spec.MasterPublicName, "api."+m.Name()) }
 
-// recordName is a name as records have it: in lower case, without the dot at the end.
-func recordName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+// normalizeDNSName returns the name in lower case and without a trailing dot.
+func normalizeDNSName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
 
-// ipv6Only tells whether pods have IPv6 addresses alone.
-func (m manifest) ipv6Only() bool { return m.Spec.NonMasqueradeCIDR == "::/0" }
+// isIPv6Only reports whether pods have only IPv6 addresses.
+func (m manifest) isIPv6Only() bool { return m.Spec.NonMasqueradeCIDR == "::/0" }

@@ -10,31 +10,31 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// Documents are the manifests as kops reads them, one text for each document: what was written, at the
-// Kubernetes version of the cluster ([Cluster.At]).
+// Documents returns the manifests as input for kops, one JSON text per document. spec.kubernetesVersion is replaced by
+// c.KubernetesVersion; see [Cluster.At].
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {
 		spec = map[string]any{}
 	}
 	spec["kubernetesVersion"] = c.KubernetesVersion
-	texts := []string{manifestDocument("Cluster", c.manifest.Metadata, spec)}
+	texts := []string{marshalDocument("Cluster", c.manifest.Metadata, spec)}
 	for _, g := range c.manifest.groups {
-		texts = append(texts, manifestDocument("InstanceGroup", g.Metadata, g.Raw))
+		texts = append(texts, marshalDocument("InstanceGroup", g.Metadata, g.Raw))
 	}
-	for _, k := range c.manifest.keys {
-		texts = append(texts, manifestDocument("SSHCredential", k.Metadata, k.Spec))
+	for _, k := range c.manifest.sshKeys {
+		texts = append(texts, marshalDocument("SSHCredential", k.Metadata, k.Spec))
 	}
-	for _, o := range c.manifest.brought {
-		texts = append(texts, plainJSON(o.Raw))
+	for _, o := range c.manifest.addons {
+		texts = append(texts, mustMarshalJSON(o.Raw))
 	}
 	return texts
 }
 
-// Addons names the Kubernetes objects among the manifests, which kops installs in the cluster, as in
-// "ServiceAccount kube-system/ca (addons.yaml:1)".
+// Addons describes each Kubernetes object among the manifests, which kops installs in the cluster, as in "ServiceAccount
+// kube-system/ca (addons.yaml:1)".
 func (c Cluster) Addons() (names []string) {
-	for _, o := range c.manifest.brought {
+	for _, o := range c.manifest.addons {
 		at := o.Source.At("")
 		name := strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
 		names = append(names, fmt.Sprintf("%.60s %.320s (%s:%d)", o.Kind, name, at.File, at.Line))
@@ -42,28 +42,29 @@ func (c Cluster) Addons() (names []string) {
 	return names
 }
 
-// Problem finds the place in the manifests for what another program, such as kops, has against a field of an instance
-// group, or of the Cluster document if group is empty. Without a path, the place is that of the first value that the
-// message quotes.
+// Problem converts an error message of another program, such as kops, to an error with a position in the manifests. path is a
+// field of the named instance group, or of the Cluster document if group is empty. If path is empty, the position is that of
+// the first value that the message quotes.
 func (c Cluster) Problem(group, path, message string) Problem {
 	source := c.manifest.Source
 	if group != "" {
-		source = c.manifest.group(group).Source
+		source = c.manifest.findGroup(group).Source
 	}
 	return source.Problem(Error, source.Find(cmp.Or(path, source.Quoted(message))), message)
 }
 
-// manifestDocument is JSON, which every reader of YAML reads. It has none of Quorate's annotations, so that a change of
-// these alone does not run kops again.
-func manifestDocument(kind string, metadata kopsspec.Metadata, spec any) string {
+// marshalDocument returns a kops document as JSON, which is also valid YAML. It omits Quorate's annotations, so that changing
+// only those does not run kops again.
+func marshalDocument(kind string, metadata kopsspec.Metadata, spec any) string {
 	metadata.Annotations = maps.Clone(metadata.Annotations)
-	if maps.DeleteFunc(metadata.Annotations, func(name, _ string) bool { return strings.HasPrefix(name, annotationPrefix) }); len(metadata.Annotations) == 0 {
+	maps.DeleteFunc(metadata.Annotations, func(name, _ string) bool { return strings.HasPrefix(name, annotationPrefix) })
+	if len(metadata.Annotations) == 0 {
 		metadata.Annotations = nil
 	}
-	return plainJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": metadata, "spec": spec})
+	return mustMarshalJSON(map[string]any{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": metadata, "spec": spec})
 }
 
-func plainJSON(document any) string {
+func mustMarshalJSON(document any) string {
 	text, err := json.Marshal(document)
 	if err != nil {
 		panic("a decoded document is plain data: " + err.Error())
@@ -71,7 +72,8 @@ func plainJSON(document any) string {
 	return string(text)
 }
 
-// KopsVersionProblem is located at the annotation quorate.dev/kops-version, or at the Cluster document if it has none.
+// KopsVersionProblem returns an error at the annotation quorate.dev/kops-version, or at the Cluster document if that annotation
+// is not set.
 func (c Cluster) KopsVersionProblem(message string) Problem {
 	path := ""
 	if c.Policy.KopsVersion != "" {
@@ -80,12 +82,13 @@ func (c Cluster) KopsVersionProblem(message string) Problem {
 	return c.manifest.Source.Problem(Error, path, message)
 }
 
-// Annotations are those of quorate.dev, by instance group. The Cluster's are under "".
+// Annotations returns the quorate.dev annotations by instance group name. Those of the Cluster document have the key "".
 func (c Cluster) Annotations() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	add := func(group string, metadata kopsspec.Metadata) {
 		own := maps.Clone(metadata.Annotations)
-		if maps.DeleteFunc(own, func(name, _ string) bool { return !strings.HasPrefix(name, annotationPrefix) }); len(own) > 0 {
+		maps.DeleteFunc(own, func(name, _ string) bool { return !strings.HasPrefix(name, annotationPrefix) })
+		if len(own) > 0 {
 			all[group] = own
 		}
 	}

@@ -14,18 +14,18 @@ import (
 	"github.com/quorate/quorate/internal/confirm"
 )
 
-// Annotations about differences that appear after a commit was applied to its end.
+// Annotations about drift: changes to AWS that appear after a commit was fully applied.
 const (
 	driftModes    = "drift"
 	driftSchedule = "drift-schedule"
 )
 
-// A DriftMode is what is done about drift.
+// A DriftMode says how Quorate handles drift.
 type DriftMode string
 
-// The modes, from the one that does most.
+// The drift modes.
 const (
-	// FixDrift puts back what the manifest says.
+	// FixDrift restores what the manifests specify.
 	FixDrift DriftMode = "fix"
 	// ReportDrift changes nothing until the correction is confirmed.
 	ReportDrift DriftMode = "report"
@@ -33,49 +33,49 @@ const (
 
 var driftModeNames = []string{string(FixDrift), string(ReportDrift)}
 
-// DriftClasses are the risk classes of changes, as diff names them, that a mode can be given to.
+// DriftClasses are the risk classes, as package diff names them, for which a [DriftPolicy] can set a mode.
 var DriftClasses = []string{"metadata", "in place", "rolling", "quorum-affecting", "destructive"}
 
 // A DriftPolicy is the value of quorate.dev/drift, such as "fix, rolling=report, destructive=report". The zero
 // value fixes everything.
 type DriftPolicy string
 
-// Mode is what is done about drift whose correction is of the class. A class that is named nowhere, which a
-// well-formed policy leaves to its one word without a class, is fixed if there is no such word.
+// Mode returns the mode for drift whose correction has the given risk class. A class without its own entry gets the policy's
+// default entry (the one without "class="), or [FixDrift] if there is none.
 func (p DriftPolicy) Mode(class string) DriftMode {
 	modes, _ := parseDrift(string(p))
 	return cmp.Or(modes[class], modes[""], FixDrift)
 }
 
-func isDriftPolicy(_ manifest, value string) string {
-	_, complaint := parseDrift(value)
-	return complaint
+func validateDriftPolicy(_ manifest, value string) string {
+	_, problem := parseDrift(value)
+	return problem
 }
 
-// parseDrift reads the modes by class, that of all others at the empty class; or it says what is wrong with
-// the first bad word.
-func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
+// parseDrift returns the modes by risk class, with the default mode under the key "". If an entry is invalid, it returns a
+// message about the first such entry instead.
+func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 	modes = map[string]DriftMode{}
 	if value == "" {
 		return modes, `it says nothing; write fix or report, and if you like other modes for some classes: "fix, rolling=report"`
 	}
 	for entry := range strings.SplitSeq(value, ",") {
-		class, mode, named := strings.Cut(entry, "=")
-		if !named {
+		class, mode, hasClass := strings.Cut(entry, "=")
+		if !hasClass {
 			class, mode = "", class
 		}
 		class = strings.TrimSpace(class)
 		mode = strings.TrimSpace(mode)
-		switch _, twice := modes[class]; {
-		case named && !slices.Contains(DriftClasses, class):
-			return nil, unknownWord("class of changes", class, DriftClasses)
+		switch _, isDuplicate := modes[class]; {
+		case hasClass && !slices.Contains(DriftClasses, class):
+			return nil, unknownValueMessage("class of changes", class, DriftClasses)
 		case mode == "ask":
 			return nil, "ask was replaced by report, which prints an ID for " + confirm.Annotation + "; write report"
 		case !slices.Contains(driftModeNames, mode):
-			return nil, unknownWord("drift policy", mode, driftModeNames)
-		case twice && named:
+			return nil, unknownValueMessage("drift policy", mode, driftModeNames)
+		case isDuplicate && hasClass:
 			return nil, strconv.Quote(class) + " is listed twice; keep one of the two"
-		case twice:
+		case isDuplicate:
 			return nil, `two words are for all classes; keep one of the two, or write "class=` + mode + `" for one class`
 		}
 		modes[class] = DriftMode(mode)
@@ -83,31 +83,34 @@ func parseDrift(value string) (modes map[string]DriftMode, complaint string) {
 	return modes, ""
 }
 
-func unknownWord(what, word string, known []string) string {
-	text := fmt.Sprintf("%q is not a %s", word, what)
-	if meant, ok := kopsspec.Nearest(word, slices.Values(known)); ok {
-		return text + "; did you mean " + meant + "?"
+// unknownValueMessage returns the message `"VALUE" is not a NOUN`, followed by the closest known value, or else by a list of
+// all known values.
+func unknownValueMessage(noun, value string, known []string) string {
+	text := fmt.Sprintf("%q is not a %s", value, noun)
+	if suggestion, ok := kopsspec.Nearest(value, slices.Values(known)); ok {
+		return text + "; did you mean " + suggestion + "?"
 	}
 	return text + "; use one of " + strings.Join(known, ", ")
 }
 
-// leastDriftPause is the shortest time between two checks for drift: each costs AWS some 45 calls.
-const leastDriftPause = time.Minute
+// minDriftInterval is the shortest time between two drift checks. Each check makes about 45 AWS calls.
+const minDriftInterval = time.Minute
 
-func isDriftSchedule(_ manifest, value string) string {
-	// The parser of the library would not survive a time zone without anything behind it.
-	if zone := strings.HasPrefix(value, "TZ=") || strings.HasPrefix(value, "CRON_TZ="); zone && !strings.Contains(value, " ") {
+func validateDriftSchedule(_ manifest, value string) string {
+	// The cron library panics on a time zone with nothing after it.
+	hasTimeZone := strings.HasPrefix(value, "TZ=") || strings.HasPrefix(value, "CRON_TZ=")
+	if hasTimeZone && !strings.Contains(value, " ") {
 		return strconv.Quote(value) + ` has a time zone and no time; write both, such as "CRON_TZ=Europe/Berlin */30 6-20 * * *"`
 	}
-	times, err := cron.ParseStandard(value)
+	schedule, err := cron.ParseStandard(value)
 	if err != nil {
 		return fmt.Sprintf(`%q is no cron line (%v); write minute, hour, day, month and weekday, such as "*/10 * * * *" or "CRON_TZ=Europe/Berlin */30 6-20 * * *"`, value, err)
 	}
-	first := times.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
+	first := schedule.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
 	switch {
 	case first.IsZero():
 		return strconv.Quote(value) + " matches no date, so drift would never be checked"
-	case times.Next(first).Sub(first) < leastDriftPause:
+	case schedule.Next(first).Sub(first) < minDriftInterval:
 		return strconv.Quote(value) + " is more often than once a minute; use a longer interval"
 	}
 	return ""

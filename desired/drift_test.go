@@ -34,7 +34,7 @@ func TestABadDriftPolicyIsRefusedWithWhatToWrite(t *testing.T) {
 		"fix, rolling=ask":            "ask was replaced by report",
 		"fix, report":                 "two words are for all classes",
 	} {
-		if got := isDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
+		if got := validateDriftPolicy(manifest{}, value); !strings.HasPrefix(got, want) {
 			t.Errorf("%q: %s", value, got)
 		}
 	}
@@ -54,7 +54,7 @@ func TestADriftScheduleIsACronLineThatComes(t *testing.T) {
 		"@every 10s":                               "is more often than once a minute",
 		"":                                         "is no cron line",
 	} {
-		if got := isDriftSchedule(manifest{}, value); want == "" && got != "" || !strings.Contains(got, want) {
+		if got := validateDriftSchedule(manifest{}, value); want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%q: %s", value, got)
 		}
 	}

@@ -20,16 +20,17 @@ const (
 	defragScheduleGrace = 15 * time.Minute
 )
 
-// EtcdPolicy is how etcd is kept within its quota. The zero value is the default.
+// EtcdPolicy has the settings that keep etcd within its storage quota. The zero value is the default.
 type EtcdPolicy struct {
 	// DefragThreshold and DefragSchedule are the values of quorate.dev/etcd-defrag-threshold and quorate.dev/etcd-defrag-schedule.
 	DefragThreshold string `json:"defragThreshold,omitempty"`
 	DefragSchedule  string `json:"defragSchedule,omitempty"`
-	// Quotas has ETCD_QUOTA_BACKEND_BYTES of each etcd cluster that sets it. A negative one, which is no limit, is [math.MaxInt64].
+	// Quotas has ETCD_QUOTA_BACKEND_BYTES of each etcd cluster that sets it. A negative value means no limit, and is stored as
+	// [math.MaxInt64].
 	Quotas map[string]int64 `json:"quotas,omitempty"`
 }
 
-// Threshold is a share of the quota in percent, or 0 if it is turned off.
+// Threshold returns the percentage of the quota at which a member is defragmented, or 0 if that is turned off.
 func (p EtcdPolicy) Threshold() int {
 	if p.DefragThreshold == "" {
 		return defaultDefragThreshold
@@ -38,21 +39,22 @@ func (p EtcdPolicy) Threshold() int {
 	return percent
 }
 
-// NextDefrag is the first scheduled defragmentation after a moment; zero without a schedule.
+// NextDefrag returns the first scheduled defragmentation after the given time, or the zero time if there is no schedule.
 func (p EtcdPolicy) NextDefrag(after time.Time) time.Time {
-	times, err := cron.ParseStandard(p.DefragSchedule)
+	schedule, err := cron.ParseStandard(p.DefragSchedule)
 	if err != nil {
 		return time.Time{}
 	}
-	return times.Next(after.UTC()) // a schedule without a time zone takes that of its argument
+	return schedule.Next(after.UTC()) // a schedule without a time zone takes that of its argument
 }
 
-// IsDefragDue reports whether a scheduled time has just passed.
+// IsDefragDue reports whether a defragmentation was scheduled within the last 15 minutes (defragScheduleGrace).
 func (p EtcdPolicy) IsDefragDue(now time.Time) bool {
 	next := p.NextDefrag(now.Add(-defragScheduleGrace))
 	return !next.IsZero() && !next.After(now)
 }
 
+// etcdPolicy reads the defragmentation annotations, and the quotas in spec.etcdClusters[].manager.env.
 func (m manifest) etcdPolicy() EtcdPolicy {
 	p := EtcdPolicy{DefragThreshold: m.Metadata.Annotations[annotationPrefix+defragThreshold], DefragSchedule: m.Metadata.Annotations[annotationPrefix+defragSchedule]}
 	for _, cluster := range objectsIn(m.Raw["etcdClusters"]) {
@@ -74,6 +76,7 @@ func (m manifest) etcdPolicy() EtcdPolicy {
 	return p
 }
 
+// objectsIn returns the mappings in an untyped YAML list, or nil if the value is not a list.
 func objectsIn(list any) (objects []map[string]any) {
 	items, _ := list.([]any)
 	for _, item := range items {
@@ -84,24 +87,26 @@ func objectsIn(list any) (objects []map[string]any) {
 	return objects
 }
 
-func isDefragThreshold(_ manifest, value string) string {
-	if percent, err := strconv.Atoi(value); value == "off" || err == nil && percent >= 1 && percent <= 90 {
+func validateDefragThreshold(_ manifest, value string) string {
+	percent, err := strconv.Atoi(value)
+	isInRange := err == nil && percent >= 1 && percent <= 90
+	if value == "off" || isInRange {
 		return ""
 	}
 	return strconv.Quote(value) + ` is no percentage from 1 to 90; write one such as "50", or "off"`
 }
 
-func isDefragSchedule(_ manifest, value string) string {
+func validateDefragSchedule(_ manifest, value string) string {
 	const remedy = `write minute, hour, day, month and weekday, such as "0 3 * * SUN" or "CRON_TZ=Europe/Berlin 0 3 * * SUN"`
 	// The parser panics on a time zone with nothing after it, and an interval has no fixed times.
 	if strings.Contains(value, "TZ=") && !strings.Contains(value, " ") || strings.Contains(value, "@every") {
 		return strconv.Quote(value) + " names no time; " + remedy
 	}
-	times, err := cron.ParseStandard(value)
+	schedule, err := cron.ParseStandard(value)
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%q is no cron line (%v); %s", value, err, remedy)
-	case times.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero():
+	case schedule.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero():
 		return strconv.Quote(value) + " matches no date; " + remedy
 	}
 	return ""

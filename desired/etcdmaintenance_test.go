@@ -20,12 +20,12 @@ func TestAScheduledDefragmentationIsDueForFifteenMinutes(t *testing.T) {
 
 func TestWrongDefragAnnotationsAreRefused(t *testing.T) {
 	for _, value := range []string{"", "CRON_TZ=UTC", "@every 1h", "0 3 30 2 *", "weekly"} {
-		if isDefragSchedule(manifest{}, value) == "" {
+		if validateDefragSchedule(manifest{}, value) == "" {
 			t.Errorf("the schedule %q is accepted", value)
 		}
 	}
 	for _, value := range []string{"", "0", "91", "50%", "false"} {
-		if isDefragThreshold(manifest{}, value) == "" {
+		if validateDefragThreshold(manifest{}, value) == "" {
 			t.Errorf("the threshold %q is accepted", value)
 		}
 	}

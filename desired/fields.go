@@ -8,17 +8,19 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// A SchemaFunc returns what a version of kops knows of the fields of some documents. An empty version is the default one.
+// A SchemaFunc returns the schema that a version of kops has for the fields used in the documents. An empty version means the
+// default one.
 type SchemaFunc func(kopsVersion string, documents []kopsspec.Source) (kopsspec.Schema, error)
 
-// A specDocument is a document whose fields kops has to know.
+// A specDocument is a kops document whose fields are checked against kops's schema.
 type specDocument struct {
 	source kopsspec.Source
-	raw    *map[string]any // nil for a kind without one
+	raw    *map[string]any // the spec to remove invalid fields from; nil to change nothing
 }
 
-// checkFields finds unknown fields and wrong types, by the kops that the annotation of each cluster names. The manifests of a
-// cluster without errors are not changed, so that its digest does not depend on kops.
+// checkFields reports unknown fields and wrong types. It checks each cluster against the kops version in its annotation
+// quorate.dev/kops-version. Documents without errors are not modified, so that the digest of a valid cluster does not depend on
+// kops.
 func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Problem) {
 	versions := map[string]string{}
 	byVersion := map[string][]specDocument{}
@@ -26,7 +28,7 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 		byVersion[versions[cluster]] = append(byVersion[versions[cluster]], d)
 	}
 	for i, c := range docs.Clusters {
-		versions[c.Name()] = manifest{Cluster: c}.policy().KopsVersion
+		versions[c.Name()] = manifest{Cluster: c}.readPolicy().KopsVersion
 		add(c.Name(), specDocument{c.Source, &docs.Clusters[i].Raw})
 	}
 	for i, g := range docs.InstanceGroups {
@@ -36,13 +38,14 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 		add(k.Cluster(), specDocument{source: k.Source})
 	}
 	for _, version := range slices.Sorted(maps.Keys(byVersion)) {
-		found, _ := checkDocuments(byVersion[version], version, schemaOf) // planning asks again, and reports the error
+		found, _ := checkDocuments(byVersion[version], version, schemaOf) // planning repeats the check and reports the error
 		problems = append(problems, found...)
 	}
 	return problems
 }
 
-// checkDocuments drops what is wrong from a document with an error, so that kops can still report on the rest of it.
+// checkDocuments checks documents against the schema of one kops version. From a document with an error it removes the invalid
+// fields, so that kops can still validate the rest.
 func checkDocuments(documents []specDocument, version string, schemaOf SchemaFunc) (problems []Problem, err error) {
 	var sources []kopsspec.Source
 	for _, d := range documents {
@@ -56,30 +59,31 @@ func checkDocuments(documents []specDocument, version string, schemaOf SchemaFun
 	}
 	for _, d := range documents {
 		spec, found := schema.Check(d.source)
-		if problems = append(problems, found...); d.raw != nil && slices.ContainsFunc(found, isError) {
+		problems = append(problems, found...)
+		if d.raw != nil && slices.ContainsFunc(found, isError) {
 			*d.raw = spec
 		}
 	}
 	return problems, nil
 }
 
-// CheckFields finds the unknown fields and wrong types for a version of kops. Only the state store tells for sure which version
-// renders a cluster.
-func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (refusals, warnings []Problem, err error) {
+// CheckFields reports the unknown fields and wrong types for a version of kops, split into errors and warnings. It complements
+// [BuildChecked], because the version that renders a cluster is only certain once the state store has been read.
+func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErrors, warnings []Problem, err error) {
 	documents := []specDocument{{source: c.manifest.Source}}
 	for _, g := range c.manifest.groups {
 		documents = append(documents, specDocument{source: g.Source})
 	}
-	for _, k := range c.manifest.keys {
+	for _, k := range c.manifest.sshKeys {
 		documents = append(documents, specDocument{source: k.Source})
 	}
 	problems, err := checkDocuments(documents, kopsVersion, schemaOf)
 	for _, p := range problems {
 		if isError(p) {
-			refusals = append(refusals, p)
+			fieldErrors = append(fieldErrors, p)
 		} else {
 			warnings = append(warnings, p)
 		}
 	}
-	return refusals, warnings, err
+	return fieldErrors, warnings, err
 }

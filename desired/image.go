@@ -29,7 +29,7 @@ type ImageRequest struct {
 	ClusterRefresh, GroupRefresh string
 }
 
-// An ImagePin is the AMI that a group keeps, with the request that it was resolved for. It is stored in [Settings].
+// An ImagePin is the AMI that a group is pinned to, and the request that it was resolved from. It is stored in [Settings].
 type ImagePin struct {
 	AMI            string `json:"ami"`
 	Name           string `json:"name"`
@@ -41,25 +41,25 @@ type ImagePin struct {
 	Previous *ImagePin `json:"previous,omitempty"`
 }
 
-// ImageRequests has one entry for each group with a launch template, in the order of the manifests. It is empty before
+// ImageRequests returns one request for each group with a launch template, in the order of the manifests. It returns nil until
 // kops has rendered the cluster.
 func (c Cluster) ImageRequests() (requests []ImageRequest) {
-	cluster := c.manifest.Metadata.Annotations
+	clusterValues := c.manifest.Metadata.Annotations
 	for _, g := range c.manifest.groups {
 		group := c.manifest.groupRef(g)
-		own := g.Metadata.Annotations
-		if template, wanted := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); wanted {
+		groupValues := g.Metadata.Annotations
+		if template, found := topology.Find[topology.LaunchTemplate](c.Topology, topology.LaunchTemplate{Name: group.Name}.Ref()); found {
 			requests = append(requests, ImageRequest{
 				Group: group, Template: template.Ref(), InstanceGroup: g.Name(), Name: cmp.Or(g.Spec.Image, template.Image), Default: g.Spec.Image == "",
-				Follow:         cmp.Or(own[annotationPrefix+followImage], cluster[annotationPrefix+followImage]) == "true",
-				ClusterRefresh: cluster[annotationPrefix+refreshImage], GroupRefresh: own[annotationPrefix+refreshImage],
+				Follow:         cmp.Or(groupValues[annotationPrefix+followImage], clusterValues[annotationPrefix+followImage]) == "true",
+				ClusterRefresh: clusterValues[annotationPrefix+refreshImage], GroupRefresh: groupValues[annotationPrefix+refreshImage],
 			})
 		}
 	}
 	return requests
 }
 
-// A PinnedImage is the answer to an [ImageRequest].
+// A PinnedImage is an [ImageRequest] with the AMI that it resolves to.
 type PinnedImage struct {
 	ImageRequest
 	AMI string
@@ -67,12 +67,14 @@ type PinnedImage struct {
 	Image string
 }
 
-// WithImages returns the cluster whose launch templates get these images when kops renders it next.
+// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.Want]. It also
+// sets FollowedImages.
 func (c Cluster) WithImages(images []PinnedImage) Cluster {
 	c.manifest.images = map[string]PinnedImage{}
 	c.FollowedImages = ""
 	for _, image := range images {
-		if c.manifest.images[image.Template.Name] = image; image.Follow {
+		c.manifest.images[image.Template.Name] = image
+		if image.Follow {
 			c.FollowedImages += " " + image.AMI
 		}
 	}
@@ -84,17 +86,19 @@ func (c Cluster) PinnedImages() []PinnedImage {
 	return slices.SortedFunc(maps.Values(c.manifest.images), func(a, b PinnedImage) int { return cmp.Compare(a.Template.Name, b.Template.Name) })
 }
 
-// Architecture is that of the instance types of an instance group, for when AWS no longer describes its image.
+// Architecture returns the CPU architecture of an instance group's instance types: arm64 or x86_64. It is the fallback for when
+// AWS no longer describes the group's image.
 func (c Cluster) Architecture(instanceGroup string) string {
-	return architectureOf(c.manifest.group(instanceGroup))
+	return architectureOf(c.manifest.findGroup(instanceGroup))
 }
 
-// IsFloatingImage reports whether the name of an image is meant to move: an SSM parameter, or a name with a wildcard.
+// IsFloatingImage reports whether an image name can resolve to different AMIs over time: it is an SSM parameter, or has a
+// wildcard.
 func IsFloatingImage(name string) bool {
 	return strings.HasPrefix(name, "ssm:") || strings.ContainsAny(name, "*?")
 }
 
-// imageRule says what follows from an image that is left out, or that Karpenter resolves.
+// imageRule reports groups without spec.image, and Karpenter groups whose image can change without a commit.
 func imageRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		message := ""
@@ -120,7 +124,8 @@ type WrittenImage struct {
 	Architecture string
 }
 
-// WrittenImages has one entry for each instance group, in the order of the manifests. It needs no kops.
+// WrittenImages returns spec.image of each instance group, in the order of the manifests. It works before kops has rendered the
+// cluster.
 func (c Cluster) WrittenImages() (images []WrittenImage) {
 	for _, g := range c.manifest.groups {
 		images = append(images, WrittenImage{g.Name(), g.Spec.Image, strings.Replace(architectureOf(g), "x86_64", "amd64", 1)})

@@ -9,34 +9,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Annotations about resources that belong to others.
+// Annotations about resources that are managed outside Quorate.
 const (
 	lifecycleOverrides = "lifecycle-overrides"
 	removeUnmanaged    = "remove-unmanaged"
 
-	// LifecycleAnnotation is the full name of the first.
+	// LifecycleAnnotation is quorate.dev/lifecycle-overrides.
 	LifecycleAnnotation = annotationPrefix + lifecycleOverrides
 )
 
-// ParseLifecycleOverrides reads entries such as IAMRole=Ignore or SecurityGroup/nodes.*=Ignore, separated by commas or
-// white space. It returns one sentence for each entry that is wrong.
+// ParseLifecycleOverrides parses entries such as IAMRole=Ignore or SecurityGroup/nodes.*=Ignore, separated by commas or white
+// space. It returns the valid entries, and one message for each invalid entry.
 func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverrides, problems []string) {
 	var lifecycles []string
 	for _, l := range topology.Lifecycles() {
 		lifecycles = append(lifecycles, string(l))
 	}
 	for _, entry := range splitList(value) {
-		subject, lifecycle, complete := strings.Cut(entry, "=")
-		task, name, named := strings.Cut(subject, "/")
+		subject, lifecycle, hasLifecycle := strings.Cut(entry, "=")
+		task, name, hasName := strings.Cut(subject, "/")
 		switch {
-		case !complete || named && name == "":
+		case !hasLifecycle || hasName && name == "":
 			problems = append(problems, fmt.Sprintf("%q is incomplete; write TASK=LIFECYCLE or TASK/NAME=LIFECYCLE, such as IAMRole=ExistsAndWarnIfChanges", entry))
 		case slices.Contains(stateStoreTasks, task):
 			problems = append(problems, fmt.Sprintf("%s is a task of the state store, which Quorate must manage; remove %q", task, entry))
 		case !slices.Contains(slices.Collect(topology.TaskNames()), task):
-			problems = append(problems, unknownWord("task of kops", task, slices.Collect(topology.TaskNames())))
+			problems = append(problems, unknownValueMessage("task of kops", task, slices.Collect(topology.TaskNames())))
 		case !slices.Contains(lifecycles, lifecycle):
-			problems = append(problems, unknownWord("lifecycle", lifecycle, lifecycles))
+			problems = append(problems, unknownValueMessage("lifecycle", lifecycle, lifecycles))
 		default:
 			overrides = append(overrides, topology.LifecycleOverride{Task: task, Name: name, Lifecycle: topology.Lifecycle(lifecycle)})
 		}
@@ -44,10 +44,12 @@ func ParseLifecycleOverrides(value string) (overrides topology.LifecycleOverride
 	return overrides, problems
 }
 
-// stateStoreTasks are the types of kops's package fitasks.
+// stateStoreTasks are the kops tasks that write to the state store: the types of kops's package fitasks.
 var stateStoreTasks = []string{"Keypair", "ManagedFile", "MirrorKeystore", "MirrorSecrets", "Secret"}
 
-func isLifecycleOverrides(m manifest, value string) string {
+// validateLifecycleOverrides checks the syntax, and rejects overrides that stop Quorate from managing the etcd volumes or the
+// control plane.
+func validateLifecycleOverrides(m manifest, value string) string {
 	overrides, problems := ParseLifecycleOverrides(value)
 	if len(overrides)+len(problems) == 0 {
 		return "it is empty; write entries such as IAMRole=ExistsAndWarnIfChanges, or remove the annotation"
@@ -65,14 +67,18 @@ func isLifecycleOverrides(m manifest, value string) string {
 	return strings.Join(problems, "; ")
 }
 
-// coversControlPlane reports whether the entry decides about a control-plane group or its launch template, which has the same name.
+// coversControlPlane reports whether o is the entry, among all, that applies to a control-plane group's Auto Scaling group or
+// launch template. The two have the same name.
 func (m manifest) coversControlPlane(all topology.LifecycleOverrides, o topology.LifecycleOverride) bool {
-	return (o.Task == "AutoscalingGroup" || o.Task == "LaunchTemplate") && slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
+	if o.Task != "AutoscalingGroup" && o.Task != "LaunchTemplate" {
+		return false
+	}
+	return slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
 		return g.Role() == kopsspec.ControlPlane && all.Find(o.Task, m.groupRef(g).Name) == o
 	})
 }
 
-// splitPatterns keeps spaces, which the names of unmanaged entries have.
+// splitPatterns splits a value at commas and newlines. It does not split at spaces, which names of unmanaged items can contain.
 func splitPatterns(value string) (patterns []string) {
 	for pattern := range strings.FieldsFuncSeq(value, func(c rune) bool { return c == ',' || c == '\n' }) {
 		if pattern = strings.TrimSpace(pattern); pattern != "" {
@@ -82,14 +88,16 @@ func splitPatterns(value string) (patterns []string) {
 	return patterns
 }
 
-func isUnmanagedPatterns(_ manifest, value string) string {
+func validateUnmanagedPatterns(_ manifest, value string) string {
 	const remedy = `write "exposed", or names that quorate plan lists as unmanaged, such as security-group-rule/nodes.*`
 	patterns := splitPatterns(value)
 	if len(patterns) == 0 {
 		return "it is empty; " + remedy
 	}
 	for _, pattern := range patterns {
-		if kind, _, _ := strings.Cut(pattern, "/"); pattern != "exposed" && (kind == pattern || !slices.Contains(topology.Kinds(), topology.Kind(kind))) {
+		kind, _, hasSlash := strings.Cut(pattern, "/")
+		startsWithKind := hasSlash && slices.Contains(topology.Kinds(), topology.Kind(kind))
+		if pattern != "exposed" && !startsWithKind {
 			return fmt.Sprintf("%q does not begin with a kind of resource; %s", pattern, remedy)
 		}
 	}

@@ -10,12 +10,13 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// A location is a field whose value kops, or a program of kops on an instance, opens. kops takes a value without a
-// scheme for a local path, and also knows file://, metadata:// and the stores of other clouds.
+// A location is a manifest field whose value kops, or one of its programs on an instance, opens as a URL or path. Such fields
+// must be restricted: kops treats a value without a scheme as a local path, and also supports file://, metadata:// and the
+// stores of other clouds.
 type location struct {
 	path  string // below spec; [] stands for every item of a list
 	valid func(string) bool
-	want  string // completes "is not …"
+	want  string // the end of the error message, after "VALUE is not "
 }
 
 const (
@@ -23,32 +24,33 @@ const (
 	wantURL    = "a URL that Quorate accepts; write https://HOST/PATH or s3://BUCKET/PATH"
 )
 
-// packageLocations exist in a Cluster and in an InstanceGroup.
+// packageLocations are the locations that both a Cluster and an InstanceGroup have.
 var packageLocations = []location{
-	{"containerd.packages.urlAmd64", isRemote, wantURL},
-	{"containerd.packages.urlArm64", isRemote, wantURL},
-	{"containerd.runc.packages.urlAmd64", isRemote, wantURL},
-	{"containerd.runc.packages.urlArm64", isRemote, wantURL},
+	{"containerd.packages.urlAmd64", isRemoteURL, wantURL},
+	{"containerd.packages.urlArm64", isRemoteURL, wantURL},
+	{"containerd.runc.packages.urlAmd64", isRemoteURL, wantURL},
+	{"containerd.runc.packages.urlArm64", isRemoteURL, wantURL},
 }
 
 // clusterLocations were taken from the callers of BuildVfsPath, VFSContext.ReadFile and AssetBuilder.RemapFile in kops
 // 1.36.2. spec.configBase and spec.kubernetesVersion have rules of their own. The paths of fileAssets and hooks are
 // those of an instance, and kops does not open them.
 var clusterLocations = slices.Concat(packageLocations, []location{
-	{"configStore", isStore, wantBucket},
-	{"keyStore", isStore, wantBucket},
-	{"secretStore", isStore, wantBucket},
-	{"serviceAccountIssuerDiscovery.discoveryStore", isStore, wantBucket},
-	{"serviceAccountIssuerDiscovery.discoveryService.url", isRemote, wantURL},
-	{"etcdClusters[].backups.backupStore", isStore, wantBucket},
+	{"configStore", isStoreURL, wantBucket},
+	{"keyStore", isStoreURL, wantBucket},
+	{"secretStore", isStoreURL, wantBucket},
+	{"serviceAccountIssuerDiscovery.discoveryStore", isStoreURL, wantBucket},
+	{"serviceAccountIssuerDiscovery.discoveryService.url", isRemoteURL, wantURL},
+	{"etcdClusters[].backups.backupStore", isStoreURL, wantBucket},
 	{"etcdClusters[].name", isPathSegment, "a name that can be part of a path; use letters, digits and dashes"},
 	{"channel", isChannel, "a channel; write a name such as stable, or https://HOST/PATH"},
 	{"addons[].manifest", isChannel, wantURL},
-	{"assets.fileRepository", isRemote, wantURL},
-	{"docker.packages.urlAmd64", isRemote, wantURL},
-	{"docker.packages.urlArm64", isRemote, wantURL},
+	{"assets.fileRepository", isRemoteURL, wantURL},
+	{"docker.packages.urlAmd64", isRemoteURL, wantURL},
+	{"docker.packages.urlArm64", isRemoteURL, wantURL},
 })
 
+// locationRule rejects locations that are not remote, so that a manifest cannot make kops read local files.
 func locationRule(m manifest, r *report) {
 	checkLocations(m.Source, m.Raw, clusterLocations, r)
 	for _, g := range m.groups {
@@ -66,7 +68,8 @@ func checkLocations(source kopsspec.Source, spec map[string]any, locations []loc
 	}
 }
 
-// stringsAt returns the strings that a pattern of [location] selects below a value, by their YAML paths.
+// stringsAt returns the strings below value that match a pattern, keyed by YAML path. path is the YAML path of value itself.
+// The pattern is a dotted path in which [] stands for every item of a list, as in etcdClusters[].name.
 func stringsAt(value any, path, pattern string) map[string]string {
 	found := map[string]string{}
 	if text, ok := value.(string); ok && pattern == "" {
@@ -83,14 +86,14 @@ func stringsAt(value any, path, pattern string) map[string]string {
 	}
 	items, _ := fields[key].([]any)
 	for i, v := range items {
-		maps.Copy(found, stringsAt(v, item(path+"."+key, i), rest))
+		maps.Copy(found, stringsAt(v, itemPath(path+"."+key, i), rest))
 	}
 	return found
 }
 
-// safeForKops reports whether kops may see the manifest, whatever else is wrong with it: every location is remote, and
-// no name that becomes part of a path leads out of its folder. Where it is false, a rule has reported an error.
-func (m manifest) safeForKops() bool {
+// isSafeForKops reports whether kops may be run on the manifest, even if it has other errors. Every location must be remote,
+// and no name that becomes part of a path may escape its folder. If the result is false, a rule has reported an error.
+func (m manifest) isSafeForKops() bool {
 	var r report
 	stateStoreRule(m, &r)
 	locationRule(m, &r)
@@ -103,7 +106,7 @@ func (m manifest) safeForKops() bool {
 			names = append(names, member.Name, member.InstanceGroup)
 		}
 	}
-	// kops reads a kubernetesVersion that is a URL.
+	// kops downloads from a kubernetesVersion that is a URL.
 	names = append(names, m.Spec.KubernetesVersion)
 	return len(r.problems) == 0 && !slices.ContainsFunc(names, func(name string) bool { return !isPathSegment(name) })
 }
@@ -112,23 +115,28 @@ func isPathSegment(name string) bool {
 	return name != "." && name != ".." && !strings.ContainsAny(name, `/\:`)
 }
 
-// isStore accepts s3://BUCKET/PATH. Stores in memory (memfs://) are those of kops's own examples. kops copies the
-// path into IAM policies, where * and ${…} would match the folders of other clusters. The folder .quorate has the state of all.
-func isStore(text string) bool {
-	normal := NormalizeStore(text)
-	return hasScheme(text, "s3", "memfs") && !strings.ContainsAny(text+normal, "?#*$") && !strings.Contains(normal+"/", "/.quorate/")
+// isStoreURL reports whether text is an allowed store: s3://BUCKET/PATH, or memfs:// as in kops's own examples. It rejects
+// wildcards and variables, because kops copies the path into IAM policies, where * and ${…} would match other clusters'
+// folders. It also rejects the folder .quorate, which holds Quorate's state for all clusters.
+func isStoreURL(text string) bool {
+	normalized := NormalizeStore(text)
+	return hasScheme(text, "s3", "memfs") && !strings.ContainsAny(text+normalized, "?#*$") && !strings.Contains(normalized+"/", "/.quorate/")
 }
 
-func isRemote(text string) bool { return hasScheme(text, "https", "http", "s3") }
+func isRemoteURL(text string) bool { return hasScheme(text, "https", "http", "s3") }
 
 var channelName = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.]*$`)
 
-// isChannel also accepts a plain name, which kops resolves against its own repository.
-func isChannel(text string) bool { return channelName.MatchString(text) || isRemote(text) }
+// isChannel reports whether text is a remote URL or a plain name, which kops resolves against its own repository.
+func isChannel(text string) bool { return channelName.MatchString(text) || isRemoteURL(text) }
 
-// hasScheme compares the prefix as kops does: url.Parse alone would accept other spellings.
+// hasScheme reports whether text is a URL with one of the schemes, a host, and no ".." in its path.
 func hasScheme(text string, schemes ...string) bool {
 	u, err := url.Parse(text)
-	return err == nil && u.Host != "" && slices.Contains(schemes, u.Scheme) && strings.HasPrefix(text, u.Scheme+"://") &&
-		!slices.Contains(strings.Split(u.Path, "/"), "..")
+	if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
+		return false
+	}
+	// kops compares the literal prefix, whereas url.Parse also accepts other spellings, such as S3://.
+	hasLiteralPrefix := strings.HasPrefix(text, u.Scheme+"://")
+	return hasLiteralPrefix && !slices.Contains(strings.Split(u.Path, "/"), "..")
 }

@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// AWS names a type FAMILY.SIZE, and puts a g behind the generation of a Graviton family (Amazon EC2 Instance Types
-// Guide, "Naming conventions").
+// AWS names an instance type FAMILY.SIZE. A Graviton family has a g after its generation number, as in m7g (Amazon EC2 Instance
+// Types Guide, "Naming conventions").
 var (
-	typeName     = regexp.MustCompile(`^[a-z][-a-z0-9]{0,31}\.[-a-z0-9]{1,32}$`)
-	gravitonName = regexp.MustCompile(`^[a-z]+[0-9]+g`)
+	instanceTypeSyntax = regexp.MustCompile(`^[a-z][-a-z0-9]{0,31}\.[-a-z0-9]{1,32}$`)
+	gravitonName       = regexp.MustCompile(`^[a-z]+[0-9]+g`)
 )
 
-// machineTypes lists machineType, and then those of the mixedInstancesPolicy.
+// machineTypes returns the instance types of a group: those of spec.machineType, then those of its mixedInstancesPolicy.
 func machineTypes(g kopsspec.InstanceGroup) []string {
 	names := []string{g.Spec.MachineType}
 	if p := g.Spec.MixedInstancesPolicy; p != nil {
@@ -25,23 +25,24 @@ func machineTypes(g kopsspec.InstanceGroup) []string {
 	return strings.FieldsFunc(strings.Join(names, ","), func(c rune) bool { return c == ',' })
 }
 
-// isUnlisted reports whether a name could be that of a type which is newer than package instancetype's table.
-func isUnlisted(name string) bool {
+// isUnlistedType reports whether name is well-formed but missing from package instancetype's table. It may be a type that is
+// newer than the table.
+func isUnlistedType(name string) bool {
 	_, listed := instancetype.Find(name)
-	return !listed && typeName.MatchString(name)
+	return !listed && instanceTypeSyntax.MatchString(name)
 }
 
-// UnlistedTypes are the instance types of the manifests that only AWS can describe, sorted.
+// UnlistedTypes returns the instance types in the manifests that the built-in table lacks, sorted. Only AWS can describe them.
 func (c Cluster) UnlistedTypes() (names []string) {
 	for _, g := range c.manifest.groups {
-		names = append(names, slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlisted(name) })...)
+		names = append(names, slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlistedType(name) })...)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// listedType is the first type of a group that the table has.
-func listedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
+// firstListedType returns the first of a group's instance types that is in the built-in table.
+func firstListedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 	for _, name := range machineTypes(g) {
 		if t, listed := instancetype.Find(name); listed {
 			return t, true
@@ -50,37 +51,40 @@ func listedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 	return instancetype.Type{}, false
 }
 
-// architectureOf goes by the name of a type only if the table has none of the group's.
+// architectureOf returns the architecture of a group's instance types: arm64 or x86_64. If the built-in table has none of the
+// types, it guesses from their names.
 func architectureOf(g kopsspec.InstanceGroup) string {
-	t, listed := listedType(g)
+	t, listed := firstListedType(g)
 	if t.Runs("arm64") || !listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString) {
 		return "arm64"
 	}
 	return "x86_64"
 }
 
-// placeholderTypes describe the unlisted types for a sketch, so that kops finds no fault with them: each resembles the
-// other types of its group, and runs any image.
+// placeholderTypes makes up a description of each unlisted instance type for [Cluster.Sketch], so that kops accepts it. The
+// description copies a listed type of the same group, and supports every architecture.
 func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	types := map[string]instancetype.Type{}
 	for _, g := range m.groups {
-		for _, name := range slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlisted(name) }) {
-			t, listed := listedType(g)
+		for _, name := range slices.DeleteFunc(machineTypes(g), func(name string) bool { return !isUnlistedType(name) }) {
+			t, listed := firstListedType(g)
 			if _, described := types[name]; described && !listed {
 				continue
 			}
-			t.Name, t.Architectures = name, []string{architectureOf(g), "arm64", "x86_64"} // kops picks a default image by the first
+			t.Name = name
+			t.Architectures = []string{architectureOf(g), "arm64", "x86_64"} // kops picks a default image by the first
 			types[name] = t
 		}
 	}
 	return types
 }
 
-// machineTypeRule only warns: AWS adds types every month, and a plan asks it.
+// machineTypeRule warns about unlisted instance types. They are not errors, because AWS adds types every month, and a plan asks
+// AWS about them.
 func machineTypeRule(m manifest, r *report) {
 	check := func(g kopsspec.InstanceGroup, path, names string) {
 		for name := range strings.SplitSeq(names, ",") {
-			if isUnlisted(name) {
+			if isUnlistedType(name) {
 				r.warnf(g.Source, path, "%s", strings.TrimSuffix(`instance type "`+name+`" is not in Quorate's list, so a plan asks AWS about it; `+suggestType(name), "; "))
 			}
 		}
@@ -89,13 +93,13 @@ func machineTypeRule(m manifest, r *report) {
 		check(g, "spec.machineType", g.Spec.MachineType)
 		if p := g.Spec.MixedInstancesPolicy; p != nil {
 			for i, names := range p.Instances {
-				check(g, item("spec.mixedInstancesPolicy.instances", i), names)
+				check(g, itemPath("spec.mixedInstancesPolicy.instances", i), names)
 			}
 		}
 	}
 }
 
-// suggestType is empty if no listed type has a similar name.
+// suggestType returns a "did you mean" hint with the closest listed instance type, or "" if none is similar.
 func suggestType(name string) string {
 	var listed []string
 	for t := range instancetype.All() {
@@ -107,22 +111,23 @@ func suggestType(name string) string {
 	return ""
 }
 
-// guessArchitecture takes a group's image to fit its instance types. If another group has the same image and other types, one of
-// them is wrong, and the image's name or else the first group decides which.
+// guessArchitecture guesses the architecture of a group's image, without asking AWS. Normally it is that of the group's
+// instance types. If groups of different architectures share the image, one of them is wrong. The guess then follows the
+// image's name, or else the first of those groups.
 func (m manifest) guessArchitecture(g kopsspec.InstanceGroup) string {
-	var all []string
+	var architectures []string
 	for _, other := range m.groups {
-		if _, listed := listedType(other); listed && other.Spec.Image == g.Spec.Image && !slices.Contains(all, architectureOf(other)) {
-			all = append(all, architectureOf(other))
+		if _, listed := firstListedType(other); listed && other.Spec.Image == g.Spec.Image && !slices.Contains(architectures, architectureOf(other)) {
+			architectures = append(architectures, architectureOf(other))
 		}
 	}
 	switch image := g.Spec.Image; {
-	case len(all) < 2:
+	case len(architectures) < 2:
 		return architectureOf(g)
 	case strings.Contains(image, "arm64") || strings.Contains(image, "aarch64"):
 		return "arm64"
 	case strings.Contains(image, "amd64") || strings.Contains(image, "x86_64"):
 		return "x86_64"
 	}
-	return all[0]
+	return architectures[0]
 }

@@ -13,27 +13,28 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// manifest is one cluster as its documents describe it.
+// A manifest holds the decoded documents of one cluster.
 type manifest struct {
 	kopsspec.Cluster
 	groups  []kopsspec.InstanceGroup // in the order of the files
-	keys    []kopsspec.SSHCredential
-	brought []kopsspec.Object
+	sshKeys []kopsspec.SSHCredential
+	addons  []kopsspec.Object
 	region  string
-	// images are by the name of the launch template; see [Cluster.WithImages].
+	// images has the pinned image of each launch template, by the template's name; see [Cluster.WithImages].
 	images map[string]PinnedImage
-	// broken is set when a document could not be decoded whole: rules still run, but nothing is built.
-	broken bool
+	// hasDecodeErrors is set if the file of the Cluster document, or of one of its groups, could not be fully decoded. The
+	// rules still run, but [Build] does not return the cluster.
+	hasDecodeErrors bool
 }
 
-// assemble decodes the files and puts together the documents of each cluster. Documents that belong to
-// no cluster are problems.
-func assemble(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
+// assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error
+// for each document that belongs to no cluster.
+func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
 	var docs kopsspec.Documents
-	broken := map[string]bool{}
+	fileHasErrors := map[string]bool{}
 	for _, f := range files {
 		d, problems := kopsspec.Decode(f.Name, f.Data)
-		broken[f.Name] = slices.ContainsFunc(problems, isError)
+		fileHasErrors[f.Name] = slices.ContainsFunc(problems, isError)
 		r.add(problems...)
 		docs.Clusters = append(docs.Clusters, d.Clusters...)
 		docs.InstanceGroups = append(docs.InstanceGroups, d.InstanceGroups...)
@@ -43,24 +44,24 @@ func assemble(store string, files []File, schemaOf SchemaFunc, r *report) []mani
 	if schemaOf != nil {
 		problems := checkFields(docs, schemaOf)
 		for _, p := range problems {
-			broken[p.File] = broken[p.File] || isError(p)
+			fileHasErrors[p.File] = fileHasErrors[p.File] || isError(p)
 		}
-		r.addElsewhere(problems)
+		r.addUnlessDuplicate(problems)
 	}
 	checkOwners(docs, r)
 	var manifests []manifest
 	for _, c := range docs.Clusters {
-		m := newManifest(keptIn(store, c), docs)
-		m.broken = broken[c.Source.At("").File] || slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
-			return broken[g.Source.At("").File]
+		m := newManifest(withDefaultConfigBase(store, c), docs)
+		m.hasDecodeErrors = fileHasErrors[c.Source.At("").File] || slices.ContainsFunc(m.groups, func(g kopsspec.InstanceGroup) bool {
+			return fileHasErrors[g.Source.At("").File]
 		})
 		manifests = append(manifests, m)
 	}
 	return manifests
 }
 
-// keptIn is the cluster as if its manifest named the state store that it is kept in.
-func keptIn(store string, c kopsspec.Cluster) kopsspec.Cluster {
+// withDefaultConfigBase sets spec.configBase to STORE/NAME if the manifest has none and store is not empty.
+func withDefaultConfigBase(store string, c kopsspec.Cluster) kopsspec.Cluster {
 	if store != "" && c.Spec.ConfigBase == "" {
 		c.Spec.ConfigBase = strings.TrimSuffix(store, "/") + "/" + c.Name()
 		spec := map[string]any{} // the document may have none
@@ -71,11 +72,12 @@ func keptIn(store string, c kopsspec.Cluster) kopsspec.Cluster {
 	return c
 }
 
+// newManifest collects the instance groups, SSH keys and addons of a cluster, and derives its region from the first zone.
 func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
-	m := manifest{Cluster: c, groups: of(c, docs.InstanceGroups), keys: of(c, docs.SSHCredentials)}
+	m := manifest{Cluster: c, groups: filterByCluster(c, docs.InstanceGroups), sshKeys: filterByCluster(c, docs.SSHCredentials)}
 	for _, o := range docs.Objects {
 		if owner, ok := ownerOf(o, docs.Clusters); ok && owner == c.Name() {
-			m.brought = append(m.brought, o)
+			m.addons = append(m.addons, o)
 		}
 	}
 	if i := slices.IndexFunc(c.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Zone != "" }); i >= 0 {
@@ -84,69 +86,70 @@ func newManifest(c kopsspec.Cluster, docs kopsspec.Documents) manifest {
 	return m
 }
 
-// of are the documents that say that they belong to a cluster.
-func of[T interface{ Cluster() string }](c kopsspec.Cluster, all []T) []T {
+// filterByCluster returns the documents whose cluster label names c.
+func filterByCluster[T interface{ Cluster() string }](c kopsspec.Cluster, all []T) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return t.Cluster() != c.Name() })
 }
 
-// regionOf cuts the letter off a zone: us-east-1a is in us-east-1.
+// regionOf returns the region of an availability zone, such as us-east-1 for us-east-1a.
 func regionOf(zone string) string {
 	return strings.TrimRight(zone, "abcdefghijklmnopqrstuvwxyz")
 }
 
-// partition is the part of AWS that the cluster is in, as in aws or aws-cn.
+// partition returns the cluster's AWS partition, such as aws or aws-cn.
 func (m manifest) partition() string { return topology.Partition(m.region) }
 
-// ref names an owned resource after the cluster: PREFIX.CLUSTER.
-func (m manifest) ref(kind topology.Kind, prefix string) topology.Ref {
-	return topology.Ref{Kind: kind, Name: m.qualified(prefix)}
+// resourceRef returns a reference to the resource named PREFIX.CLUSTER.
+func (m manifest) resourceRef(kind topology.Kind, prefix string) topology.Ref {
+	return topology.Ref{Kind: kind, Name: m.qualifiedName(prefix)}
 }
 
-func (m manifest) qualified(prefix string) string { return prefix + "." + m.Name() }
+// qualifiedName returns PREFIX.CLUSTER.
+func (m manifest) qualifiedName(prefix string) string { return prefix + "." + m.Name() }
 
-// plugin is the network plugin in use, empty if none was chosen.
-func (m manifest) plugin() string { return strings.Join(m.Plugins(), " and ") }
+// networkPlugin returns the name of the network plugin, or "" if none is set. Several names are joined with "and".
+func (m manifest) networkPlugin() string { return strings.Join(m.Plugins(), " and ") }
 
-// subnet finds a subnet by its name in the manifest; a name that means nothing is left to kops.
-func (m manifest) subnet(name string) kopsspec.Subnet {
+// findSubnet returns the subnet with the given name, or the zero value. kops reports references to unknown subnets.
+func (m manifest) findSubnet(name string) kopsspec.Subnet {
 	if i := slices.IndexFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.Name == name }); i >= 0 {
 		return m.Spec.Subnets[i]
 	}
 	return kopsspec.Subnet{}
 }
 
-// subnetOf is the first one of a group: a rule keeps control-plane groups to one zone.
-func (m manifest) subnetOf(g kopsspec.InstanceGroup) kopsspec.Subnet {
+// firstSubnetOf returns the first subnet of a group, or the zero value. That is enough to find the zone of a control-plane
+// group, because controlPlaneRule restricts it to one zone.
+func (m manifest) firstSubnetOf(g kopsspec.InstanceGroup) kopsspec.Subnet {
 	if len(g.Spec.Subnets) == 0 {
 		return kopsspec.Subnet{}
 	}
-	return m.subnet(g.Spec.Subnets[0])
+	return m.findSubnet(g.Spec.Subnets[0])
 }
 
-// group finds an instance group by name.
-func (m manifest) group(name string) kopsspec.InstanceGroup {
+// findGroup returns the instance group with the given name, or the zero value.
+func (m manifest) findGroup(name string) kopsspec.InstanceGroup {
 	if i := slices.IndexFunc(m.groups, func(g kopsspec.InstanceGroup) bool { return g.Name() == name }); i >= 0 {
 		return m.groups[i]
 	}
 	return kopsspec.InstanceGroup{}
 }
 
-// controlPlane are the groups of control-plane nodes.
-func (m manifest) controlPlane() []kopsspec.InstanceGroup {
+func (m manifest) controlPlaneGroups() []kopsspec.InstanceGroup {
 	return slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.ControlPlane })
 }
 
-// apiBalancer is the load balancer of the API with kops's defaults; nil for none. Where the manifest says nothing of the
-// API, there is one if an API server is in a private subnet.
+// apiBalancer returns the API load balancer with kops's defaults applied, or nil if there is none. If spec.api sets neither dns
+// nor loadBalancer, kops creates a load balancer when an API server is in a private subnet.
 func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
 	servers := slices.DeleteFunc(slices.Clone(m.groups), func(g kopsspec.InstanceGroup) bool { return g.Role() != kopsspec.APIServer })
 	if len(servers) == 0 {
-		servers = m.controlPlane()
+		servers = m.controlPlaneGroups()
 	}
-	private := slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool {
-		return slices.ContainsFunc(g.Spec.Subnets, func(name string) bool { return m.subnet(name).Type == "Private" })
+	hasPrivateServer := slices.ContainsFunc(servers, func(g kopsspec.InstanceGroup) bool {
+		return slices.ContainsFunc(g.Spec.Subnets, func(name string) bool { return m.findSubnet(name).Type == "Private" })
 	})
-	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !private) {
+	if m.Spec.API.LoadBalancer == nil && (m.Spec.API.DNS != nil || !hasPrivateServer) {
 		return nil
 	}
 	lb := *cmp.Or(m.Spec.API.LoadBalancer, &kopsspec.APILoadBalancer{})
@@ -154,38 +157,38 @@ func (m manifest) apiBalancer() *kopsspec.APILoadBalancer {
 	return &lb
 }
 
-// publishesDNS tells whether the cluster keeps records in a hosted zone.
-func (m manifest) publishesDNS() bool { return m.Spec.Topology.DNS.Type != "None" && !m.gossips() }
+// publishesDNS reports whether the cluster has records in a Route 53 hosted zone.
+func (m manifest) publishesDNS() bool { return m.Spec.Topology.DNS.Type != "None" && !m.usesGossip() }
 
-// gossips tells whether instances resolve the cluster's names by gossip. kops decides that by the name: the DNS type
-// of such a cluster is Public or Private.
-func (m manifest) gossips() bool {
+// usesGossip reports whether the cluster uses gossip DNS. kops decides that by the cluster's name; the DNS type of such a
+// cluster is still Public or Private.
+func (m manifest) usesGossip() bool {
 	return strings.HasSuffix(m.Name(), ".k8s.local") && m.Spec.Topology.DNS.Type != "None"
 }
 
-// groupInfixes stand between the names of a group and its cluster, for the roles that have one.
+// groupInfixes has, by role, the text between the group name and the cluster name in the name of an Auto Scaling group.
 var groupInfixes = map[kopsspec.Role]string{kopsspec.ControlPlane: ".masters", kopsspec.APIServer: ".apiservers"}
 
-// groupRef names a group's Auto Scaling group. Its launch template is called the same.
+// groupRef returns a reference to the group's Auto Scaling group. Its launch template has the same name.
 func (m manifest) groupRef(g kopsspec.InstanceGroup) topology.Ref {
-	return m.ref(topology.KindAutoScalingGroup, g.Name()+groupInfixes[g.Role()])
+	return m.resourceRef(topology.KindAutoScalingGroup, g.Name()+groupInfixes[g.Role()])
 }
 
-// digest stands for all that the documents say, and for nothing of how they say it.
+// digest returns a hash, in hex, of the content of the documents. Layout and comments do not affect it.
 func (m manifest) digest() string {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%#v %#v\n", m.Metadata, m.Raw) // maps are written in the order of their keys
 	for _, g := range m.groups {
 		fmt.Fprintf(sum, "%#v %#v\n", g.Metadata, g.Raw)
 	}
-	for _, k := range m.keys {
+	for _, k := range m.sshKeys {
 		fmt.Fprintf(sum, "%#v %#v\n", k.Metadata, k.Spec)
 	}
-	for _, o := range m.brought {
+	for _, o := range m.addons {
 		fmt.Fprintf(sum, "%#v\n", o.Raw)
 	}
 	return hex.EncodeToString(sum.Sum(nil)[:digestLength])
 }
 
-// digestLength in bytes is enough to tell a cluster's own manifests apart, and short enough for a tag.
+// digestLength is in bytes. It is long enough to tell the revisions of one cluster apart, and short enough for a tag.
 const digestLength = 10

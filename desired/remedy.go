@@ -8,16 +8,16 @@ import (
 	"github.com/quorate/quorate/desired/instancetype"
 )
 
-// Remedy says how to correct the field of an instance group at a YAML path that kops has refused, where kops itself
-// does not. It is empty if there is nothing to add.
+// Remedy returns advice on fixing a field of an instance group that kops has rejected, for cases where kops's own message gives
+// none. path is the field's YAML path. It returns "" if there is nothing to add.
 func (c Cluster) Remedy(group, path string) string {
-	g := c.manifest.group(group)
+	g := c.manifest.findGroup(group)
 	switch {
 	case path == "spec.machineType":
 		return instanceTypeRemedy(strings.Split(g.Spec.MachineType, ",")...)
 	case strings.HasPrefix(path, "spec.mixedInstancesPolicy.instances") && g.Spec.MixedInstancesPolicy != nil:
 		for i, name := range g.Spec.MixedInstancesPolicy.Instances {
-			if path == item("spec.mixedInstancesPolicy.instances", i) {
+			if path == itemPath("spec.mixedInstancesPolicy.instances", i) {
 				return instanceTypeRemedy(name)
 			}
 		}
@@ -27,7 +27,7 @@ func (c Cluster) Remedy(group, path string) string {
 			names = append(names, s.Name)
 		}
 		for i, name := range g.Spec.Subnets {
-			if path == item("spec.subnets", i) && !slices.Contains(names, name) && len(names) > 0 {
+			if path == itemPath("spec.subnets", i) && !slices.Contains(names, name) && len(names) > 0 {
 				return "name a subnet of the cluster: " + strings.Join(names, ", ")
 			}
 		}
@@ -35,6 +35,7 @@ func (c Cluster) Remedy(group, path string) string {
 	return ""
 }
 
+// instanceTypeRemedy returns advice for the first name that is not a known instance type, or "" if all are known.
 func instanceTypeRemedy(names ...string) string {
 	for _, name := range names {
 		if _, ok := instancetype.Find(name); !ok && name != "" {

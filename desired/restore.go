@@ -12,20 +12,20 @@ import (
 
 const restoreAnnotation = "restore"
 
-// A RestoreRequest is the value of quorate.dev/restore: a backup of etcd main or a time, then optional words such as
-// events=BACKUP. The zero value asks for nothing.
+// A RestoreRequest is the parsed value of quorate.dev/restore: a backup of etcd main or a time, then optional words such as
+// events=BACKUP. The zero value requests no restore.
 type RestoreRequest struct {
-	// Text is the value with single spaces.
+	// Text is the annotation's value, with white space normalized to single spaces.
 	Text string
 	// Time is the given time, or when the given backup was taken.
 	Time time.Time
-	// Backups are the backups that are given by name, by etcd cluster.
+	// Backups has the explicitly named backup of each etcd cluster.
 	Backups map[string]string
-	// Again is set by quorate restore, which also asks for a request that was restored before.
+	// Again repeats the restore even if the same request was already carried out. The command quorate restore sets it.
 	Again bool
 }
 
-// ParseRestore reads a value of quorate.dev/restore for this cluster. The error says what to write instead.
+// ParseRestore parses a value of quorate.dev/restore for this cluster. The error says what to write instead.
 func (c Cluster) ParseRestore(value string) (RestoreRequest, error) {
 	return c.manifest.parseRestore(value)
 }
@@ -35,7 +35,8 @@ func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
 	r = RestoreRequest{Text: strings.Join(words, " "), Backups: map[string]string{}}
 	var isBackup bool
 	if len(words) > 0 {
-		if r.Time, isBackup = backupTime(words[0]); isBackup {
+		r.Time, isBackup = parseBackupTime(words[0])
+		if isBackup {
 			r.Backups["main"] = words[0]
 		} else {
 			r.Time, err = time.Parse(time.RFC3339, words[0])
@@ -45,26 +46,27 @@ func (m manifest) parseRestore(value string) (r RestoreRequest, err error) {
 		return RestoreRequest{}, fmt.Errorf("%q is neither a backup nor a time; copy a name that quorate backups lists for etcd main, or write a time with its zone, such as 2026-11-21T22:00:00Z", value)
 	}
 	for _, word := range words[1:] {
-		key, text, _ := strings.Cut(word, "=")
-		_, isBackup := backupTime(text)
-		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == key })
-		if !isEtcd || !isBackup || key == "main" {
+		etcdCluster, backup, _ := strings.Cut(word, "=")
+		_, isBackup := parseBackupTime(backup)
+		isEtcd := slices.ContainsFunc(m.Spec.EtcdClusters, func(e kopsspec.EtcdCluster) bool { return e.Name == etcdCluster })
+		if !isEtcd || !isBackup || etcdCluster == "main" {
 			return RestoreRequest{}, fmt.Errorf("%q is not understood; after the backup or the time, you can write events=BACKUP", word)
 		}
-		r.Backups[key] = text
+		r.Backups[etcdCluster] = backup
 	}
 	return r, nil
 }
 
-// backupTime reads a name of etcd-manager's, such as 2026-11-21T22:00:00Z-000042.
-func backupTime(name string) (time.Time, bool) {
+// parseBackupTime returns the time in the name of an etcd-manager backup, such as 2026-11-21T22:00:00Z-000042. It reports false
+// if name does not have that form.
+func parseBackupTime(name string) (time.Time, bool) {
 	stamp, sequence, _ := strings.Cut(name, "Z-")
-	at, err := time.Parse(time.RFC3339, stamp+"Z")
-	_, notNumber := strconv.ParseUint(sequence, 10, 64)
-	return at, err == nil && notNumber == nil
+	at, timeErr := time.Parse(time.RFC3339, stamp+"Z")
+	_, sequenceErr := strconv.ParseUint(sequence, 10, 64)
+	return at, timeErr == nil && sequenceErr == nil
 }
 
-func isRestore(m manifest, value string) string {
+func validateRestore(m manifest, value string) string {
 	if _, err := m.parseRestore(value); err != nil {
 		return err.Error()
 	}

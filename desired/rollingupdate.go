@@ -14,44 +14,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rollingUpdates are the paces of all groups. Those of control-plane nodes have no surge and nothing missing: control-plane nodes
-// go one zone at a time.
+// rollingUpdates returns the rolling update settings of each Auto Scaling group. Control-plane groups get no maxSurge and no
+// maxUnavailable, because their nodes are replaced one zone at a time.
 func (m manifest) rollingUpdates() map[topology.Ref]topology.RollingUpdate {
-	paces := map[topology.Ref]topology.RollingUpdate{}
+	updates := map[topology.Ref]topology.RollingUpdate{}
 	for _, g := range m.groups {
-		pace := m.rollingUpdate(g)
+		update := m.rollingUpdate(g)
 		if g.Role() == kopsspec.ControlPlane {
-			pace.MaxSurge = topology.Count{}
-			pace.MaxUnavailable = topology.Count{}
-			pace.SurgeOnly = false
+			update.MaxSurge = topology.Count{}
+			update.MaxUnavailable = topology.Count{}
+			update.SurgeOnly = false
 		}
-		paces[m.groupRef(g)] = pace
+		updates[m.groupRef(g)] = update
 	}
-	return paces
+	return updates
 }
 
-// rollingUpdate resolves a field as kops does: the group's, then the cluster's, then a surge of one, or
-// one instance missing where no surge is wanted.
+// rollingUpdate returns the rolling update settings of one group. As in kops, a field of the group overrides that of the
+// cluster. maxSurge defaults to 1. maxUnavailable defaults to 1 if maxSurge is 0, and to 0 otherwise.
 func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate {
-	own := g.Spec.RollingUpdate
-	all := m.Spec.RollingUpdate
-	surge, written := count(cmp.Or(own.MaxSurge, all.MaxSurge))
-	if !written {
+	ofGroup := g.Spec.RollingUpdate
+	ofCluster := m.Spec.RollingUpdate
+	surge, isSet := parseCount(cmp.Or(ofGroup.MaxSurge, ofCluster.MaxSurge))
+	if !isSet {
 		surge = topology.Count{N: 1}
 	}
-	missing, written := count(cmp.Or(own.MaxUnavailable, all.MaxUnavailable))
-	if !written && surge.N == 0 {
-		missing = topology.Count{N: 1}
+	unavailable, isSet := parseCount(cmp.Or(ofGroup.MaxUnavailable, ofCluster.MaxUnavailable))
+	if !isSet && surge.N == 0 {
+		unavailable = topology.Count{N: 1}
 	}
-	ends := cmp.Or(own.DrainAndTerminate, all.DrainAndTerminate)
+	drainAndTerminate := cmp.Or(ofGroup.DrainAndTerminate, ofCluster.DrainAndTerminate)
 	parallel, _ := strconv.Atoi(m.Metadata.Annotations[annotationPrefix+parallelGroups])
 	return topology.RollingUpdate{
-		MaxSurge: surge, MaxUnavailable: missing, SurgeOnly: ends != nil && !*ends,
+		MaxSurge: surge, MaxUnavailable: unavailable, SurgeOnly: drainAndTerminate != nil && !*drainAndTerminate,
 		Unmanaged:   g.Metadata.Annotations[annotationPrefix+drainUnmanaged] == "true",
-		ForceAfter:  duration(g.Metadata.Annotations, drainForceAfter),
+		ForceAfter:  durationAnnotation(g.Metadata.Annotations, drainForceAfter),
 		RollAt:      m.rollTimes(g),
-		MaxAge:      cmp.Or(duration(g.Metadata.Annotations, maxInstanceAge), duration(m.Metadata.Annotations, maxInstanceAge)),
-		ReadyWithin: cmp.Or(duration(g.Metadata.Annotations, readyWithin), duration(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
+		MaxAge:      cmp.Or(durationAnnotation(g.Metadata.Annotations, maxInstanceAge), durationAnnotation(m.Metadata.Annotations, maxInstanceAge)),
+		ReadyWithin: cmp.Or(durationAnnotation(g.Metadata.Annotations, readyWithin), durationAnnotation(m.Metadata.Annotations, readyWithin), topology.DefaultReadyWithin),
 
 		AllowDowntime:  m.allowsDowntime(g),
 		CloudOnly:      m.Metadata.Annotations[annotationPrefix+cloudOnly] == "true",
@@ -61,14 +61,14 @@ func (m manifest) rollingUpdate(g kopsspec.InstanceGroup) topology.RollingUpdate
 	}
 }
 
-// duration reads an annotation that the rules have found to be well-formed; zero if there is none.
-func duration(annotations map[string]string, name string) time.Duration {
+// durationAnnotation returns the duration in an annotation, or zero if it is missing or malformed. name has no prefix.
+func durationAnnotation(annotations map[string]string, name string) time.Duration {
 	d, _ := time.ParseDuration(annotations[annotationPrefix+name])
 	return d
 }
 
-// rollTimes are those of the group and of the cluster. Neither stands for the other: a time that is left
-// over on a group must not keep it out of what its cluster asks for.
+// rollTimes returns the quorate.dev/roll-at times of the group and of the cluster, sorted. Both apply, so that an old value on
+// a group does not exempt it from a roll of the whole cluster.
 func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 	var times []time.Time
 	for _, annotations := range []map[string]string{g.Metadata.Annotations, m.Metadata.Annotations} {
@@ -80,8 +80,8 @@ func (m manifest) rollTimes(g kopsspec.InstanceGroup) []time.Time {
 	return times
 }
 
-// Annotations about which instances are replaced, and how. kops decides the last two alone: it deletes pods that nothing
-// would make again, and gives up after 15 minutes.
+// Annotations that control which instances are replaced, and how. kops has fixed behavior in place of the two drain
+// annotations: it deletes pods that have no controller, and gives up after 15 minutes.
 const (
 	rollAt          = "roll-at"
 	maxInstanceAge  = "max-instance-age"
@@ -95,7 +95,7 @@ const (
 	drainForceAfter = "drain-force-after"
 )
 
-func isGroupCount(_ manifest, value string) string {
+func validateGroupCount(_ manifest, value string) string {
 	if n, err := strconv.Atoi(value); err != nil || n < 1 {
 		return strconv.Quote(value) + ` is not a number of groups; write one such as "3", or remove the annotation for one group at a time`
 	}
@@ -104,7 +104,7 @@ func isGroupCount(_ manifest, value string) string {
 
 var healthSubject = regexp.MustCompile(`^(bake|i-[0-9a-f]+|(addon|check)/[^/]+|[a-z0-9-]+/[A-Z][A-Za-z0-9]*/[^/]+)$`)
 
-func isHealthSubjects(_ manifest, value string) string {
+func validateHealthSubjects(_ manifest, value string) string {
 	const want = "; write NAMESPACE/KIND/NAME (kube-system/DaemonSet/cilium), addon/NAME, check/NAME or an instance id, as the status names it; or bake"
 	for _, id := range splitList(value) {
 		if !healthSubject.MatchString(id) {
@@ -117,7 +117,7 @@ func isHealthSubjects(_ manifest, value string) string {
 	return ""
 }
 
-func isMoment(_ manifest, value string) string {
+func validateTimestamp(_ manifest, value string) string {
 	if _, err := time.Parse(time.RFC3339, value); err != nil {
 		return strconv.Quote(value) + ` is not a valid time; write one with its zone, such as "2026-11-21T22:00:00Z" or "2026-11-21T23:00:00+01:00"`
 	}
@@ -126,36 +126,39 @@ func isMoment(_ manifest, value string) string {
 
 const unbounded time.Duration = math.MaxInt64
 
-// isDuration checks for a time within bounds. The complaint stands behind the value.
-func isDuration(least, most time.Duration, complaint string) func(manifest, string) string {
+// newDurationValidator returns a validator that accepts durations from minimum to maximum, inclusive. Its error message is the
+// quoted value followed by message.
+func newDurationValidator(minimum, maximum time.Duration, message string) func(manifest, string) string {
 	return func(_ manifest, value string) string {
-		if d, err := time.ParseDuration(value); err != nil || d < least || d > most {
-			return strconv.Quote(value) + " " + complaint
+		if d, err := time.ParseDuration(value); err != nil || d < minimum || d > maximum {
+			return strconv.Quote(value) + " " + message
 		}
 		return ""
 	}
 }
 
 var (
-	// With less, instances would be replaced for most of their time: a large group takes hours.
-	isAge = isDuration(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
-	// An instance that boots well takes about five minutes; a limit below that would halt every roll.
-	isRecoveryTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
-	// With less, a snapshot would be old before it is completed; a day is the greatest age of a nightly backup.
-	isSnapshotAge = isDuration(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
-	// With less, pods that merely start slowly would be taken for blocked.
-	isDrainTime = isDuration(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
+	// With a lower age, a large group would be rolling most of the time, because its rollout takes hours.
+	validateInstanceAge = newDurationValidator(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
+	// A healthy instance takes about five minutes to boot. A lower limit would halt every rollout.
+	validateReadyWithin = newDurationValidator(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
+	// With a lower age, a snapshot would expire before it completes. The upper bound is the maximum age of a nightly backup.
+	validateSnapshotAge = newDurationValidator(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)
+	// With a lower timeout, a drain that only waits for slow pods to start would be treated as blocked.
+	validateDrainTimeout = newDurationValidator(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "2h", or remove the annotation to wait for ever`)
 )
 
+// snapshotMaxAge returns quorate.dev/snapshot-max-age for a control-plane group. It returns zero for other groups, or if the
+// annotation is not set.
 func (m manifest) snapshotMaxAge(g kopsspec.InstanceGroup) time.Duration {
 	if g.Role() != kopsspec.ControlPlane {
 		return 0
 	}
-	return duration(m.Metadata.Annotations, snapshotMaxAge)
+	return durationAnnotation(m.Metadata.Annotations, snapshotMaxAge)
 }
 
-// count reads 3 or "25%".
-func count(value any) (c topology.Count, ok bool) {
+// parseCount parses a number such as 3 or a percentage such as "25%". ok is false for nil, negative and malformed values.
+func parseCount(value any) (c topology.Count, ok bool) {
 	if value == nil {
 		return topology.Count{}, false
 	}

@@ -7,18 +7,18 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// rule is a sentence about manifests that a good one fulfils. A rule checks one thing and stays silent
-// where another rule already complains, so that one mistake is one problem.
+// A rule validates one aspect of a cluster's manifests. Its name states what is true of a valid manifest. A rule does not
+// report what another rule already reports, so that one mistake produces one problem.
 type rule struct {
 	name  string
 	check func(manifest, *report)
 }
 
-// rules are those that kops does not have: kops is asked for every manifest, and its own are not said again here. They
-// refuse what would hurt a cluster, and what AWS would only refuse when it is made, at night.
+// rules are the checks that kops lacks. kops validates every manifest too, so its checks are not repeated here. The rules
+// reject what would harm a cluster, and what AWS would only reject later, in the middle of an apply.
 var rules = slices.Concat(clusterRules, annotationRules, networkRules, etcdRules, groupRules, scalingRules, awsRules)
 
-// checkOwners finds documents that belong to no cluster, and clusters of one name.
+// checkOwners reports documents that belong to no cluster, and clusters with a missing or duplicate name.
 func checkOwners(docs kopsspec.Documents, r *report) {
 	clusters := map[string]kopsspec.Position{}
 	for _, c := range docs.Clusters {
@@ -26,7 +26,7 @@ func checkOwners(docs kopsspec.Documents, r *report) {
 			r.errorf(c.Source, "metadata.name", "the cluster has no name; give it its DNS name")
 			continue
 		}
-		if first, twice := clusters[c.Name()]; twice {
+		if first, isDuplicate := clusters[c.Name()]; isDuplicate {
 			r.errorf(c.Source, "metadata.name", "cluster %s is already described at %s:%d; keep one of the two", c.Name(), first.File, first.Line)
 			continue
 		}
@@ -41,7 +41,7 @@ func checkOwners(docs kopsspec.Documents, r *report) {
 	checkObjects(docs, r)
 }
 
-// checkObjects finds objects that could be meant for any cluster or for none: they have no label that says so.
+// checkObjects reports addons whose cluster cannot be determined. Addons have no cluster label; see [ownerOf].
 func checkObjects(docs kopsspec.Documents, r *report) {
 	for _, o := range docs.Objects {
 		if _, ok := ownerOf(o, docs.Clusters); !ok {
@@ -50,16 +50,17 @@ func checkObjects(docs kopsspec.Documents, r *report) {
 	}
 }
 
-// ownerOf is the only cluster of the object's file or, if that has none, of its folder.
+// ownerOf returns the name of the cluster that an addon belongs to: the cluster in the same file or, if the file has none, in
+// the same folder. It reports false unless there is exactly one.
 func ownerOf(o kopsspec.Object, clusters []kopsspec.Cluster) (string, bool) {
 	file := o.Source.At("").File
-	for _, beside := range []func(string) bool{
+	for _, isInScope := range []func(string) bool{
 		func(other string) bool { return other == file },
 		func(other string) bool { return path.Dir(other) == path.Dir(file) },
 	} {
 		var names []string
 		for _, c := range clusters {
-			if beside(c.Source.At("").File) {
+			if isInScope(c.Source.At("").File) {
 				names = append(names, c.Name())
 			}
 		}
@@ -70,11 +71,13 @@ func ownerOf(o kopsspec.Object, clusters []kopsspec.Cluster) (string, bool) {
 	return "", false
 }
 
-func checkOwner(what, cluster string, s kopsspec.Source, clusters map[string]kopsspec.Position, r *report) {
+// checkOwner reports a document whose cluster label is missing or names an unknown cluster. The latter is not reported if the
+// folder has an unreadable document, which may be that cluster.
+func checkOwner(kind, cluster string, s kopsspec.Source, clusters map[string]kopsspec.Position, r *report) {
 	const label = `metadata.labels["` + kopsspec.ClusterLabel + `"]`
 	if cluster == "" {
-		r.errorf(s, label, "the %s belongs to no cluster; add the label %s with the cluster's name", what, kopsspec.ClusterLabel)
-	} else if _, ok := clusters[cluster]; !ok && !r.unread(path.Dir(s.At("").File)) {
+		r.errorf(s, label, "the %s belongs to no cluster; add the label %s with the cluster's name", kind, kopsspec.ClusterLabel)
+	} else if _, ok := clusters[cluster]; !ok && !r.hasUnreadableDocument(path.Dir(s.At("").File)) {
 		r.errorf(s, label, "there is no cluster %s in these files; correct the label or add the Cluster document", cluster)
 	}
 }

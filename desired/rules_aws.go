@@ -17,12 +17,12 @@ import (
 
 var awsRules = []rule{
 	{"tags are tags of AWS, and none of kops's", tagRule},
-	{"IAM statements are complete", policyRule},
+	{"IAM statements are complete", iamPolicyRule},
 	{"what is given by ARN can be reached", arnRule},
-	{"encryption keys are keys of the region", keyRule},
+	{"encryption keys are keys of the region", kmsKeyRule},
 	{"disks are disks of EBS", diskRule},
 	{"extra disks have devices that EC2 knows", deviceRule},
-	{"spot instances and several types are possible", mixedRule},
+	{"spot instances and several types are possible", mixedInstancesRule},
 	{"settings are within AWS's bounds", boundsRule},
 }
 
@@ -33,13 +33,14 @@ const (
 	maxTagValue = 256
 )
 
-// ownTags are the beginnings of the keys of tags whose values kops lives on. Of groups it says so itself.
-var ownTags = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
+// kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
+var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
 
-// tagRule asks of cloudLabels what AWS asks of tags. How many they are with those that kops writes itself, [Cluster.Want] sees.
+// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.Want] checks
+// the number of tags, because that includes the tags that kops adds.
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
-		if ownTags.MatchString(key) {
+		if kopsTagKey.MatchString(key) {
 			r.errorf(m.Source, kopsspec.Join("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
 		}
 	}
@@ -49,6 +50,7 @@ func tagRule(m manifest, r *report) {
 	}
 }
 
+// checkTags reports tags that use the reserved prefix aws:, or that are too long.
 func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 	for key, value := range labels {
 		switch path := kopsspec.Join("spec.cloudLabels", key); {
@@ -60,15 +62,15 @@ func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 	}
 }
 
-// policyRule asks of statements what IAM asks when the role is made, and kops does not (IAM User Guide, "Grammar of the
-// IAM JSON policy language").
-func policyRule(m manifest, r *report) {
+// iamPolicyRule checks that each inline IAM statement has the required elements. kops does not check this, so IAM would only
+// reject it when the role is created (IAM User Guide, "Grammar of the IAM JSON policy language").
+func iamPolicyRule(m manifest, r *report) {
 	texts := map[string]string{}
 	for role, text := range m.Spec.AdditionalPolicies {
 		texts[kopsspec.Join("spec.additionalPolicies", role)] = text
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
-		texts[item("spec.iam.serviceAccountExternalPermissions", i)+".aws.inlinePolicy"] = e.AWS.InlinePolicy
+		texts[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.inlinePolicy"] = e.AWS.InlinePolicy
 	}
 	for path, text := range texts {
 		var statements []struct{ Effect, Action, NotAction, Resource, NotResource any }
@@ -83,53 +85,66 @@ func policyRule(m manifest, r *report) {
 	}
 }
 
-// arnOf is what a field takes by ARN. A service without regions has none in its ARNs.
-type arnOf struct {
-	what     string
-	service  string
-	resource string // what the last part begins with
-	regional bool
+// An arnType describes the ARNs of one type of AWS resource.
+type arnType struct {
+	description    string
+	service        string
+	resourcePrefix string // the start of the ARN's resource part
+	regional       bool   // false for a global service, whose ARNs have no region
 }
 
 var (
-	acmCertificate = arnOf{"certificate of ACM", "acm", "certificate/", true}
-	iamCertificate = arnOf{"certificate of IAM", "iam", "server-certificate/", false}
-	kmsKey         = arnOf{"KMS key", "kms", "key/", true}
-	kmsAlias       = arnOf{"alias of a KMS key", "kms", "alias/", true}
-	targetGroup    = arnOf{"target group", "elasticloadbalancing", "targetgroup/", true}
-	iamPolicy      = arnOf{"policy of IAM", "iam", "policy/", false}
-	iamProfile     = arnOf{"instance profile", "iam", "instance-profile/", false}
+	acmCertificate = arnType{"certificate of ACM", "acm", "certificate/", true}
+	iamCertificate = arnType{"certificate of IAM", "iam", "server-certificate/", false}
+	kmsKey         = arnType{"KMS key", "kms", "key/", true}
+	kmsAlias       = arnType{"alias of a KMS key", "kms", "alias/", true}
+	targetGroup    = arnType{"target group", "elasticloadbalancing", "targetgroup/", true}
+	iamPolicy      = arnType{"policy of IAM", "iam", "policy/", false}
+	iamProfile     = arnType{"instance profile", "iam", "instance-profile/", false}
 )
 
-// example is an ARN as the cluster could have it.
-func (a arnOf) example(m manifest) string {
+// example returns a sample ARN of this type in the cluster's partition and region, for error messages.
+func (a arnType) example(m manifest) string {
 	region := ""
 	if a.regional {
 		region = m.region
 	}
-	return fmt.Sprintf("arn:%s:%s:%s:ACCOUNT:%s…", m.partition(), a.service, region, a.resource)
+	return fmt.Sprintf("arn:%s:%s:%s:ACCOUNT:%s…", m.partition(), a.service, region, a.resourcePrefix)
 }
 
-// checkARN complains about what is no ARN of any of the given sorts, or is one that the cluster cannot reach:
-// nothing in AWS crosses partitions, and services with regions keep to theirs.
-func checkARN(r *report, m manifest, s kopsspec.Source, path, text string, sorts ...arnOf) {
+// matches reports whether an ARN, split into its six parts, names a resource of this type.
+func (a arnType) matches(parts []string) bool {
+	if len(parts) != 6 || parts[0] != "arn" || parts[2] != a.service {
+		return false
+	}
+	name, hasPrefix := strings.CutPrefix(parts[5], a.resourcePrefix)
+	return hasPrefix && name != ""
+}
+
+// checkARN reports a value that is not an ARN of one of the given types, or that the cluster cannot use. No resource can be
+// used across partitions, and a regional resource only in its own region. An empty value is accepted.
+func checkARN(r *report, m manifest, s kopsspec.Source, path, text string, types ...arnType) {
 	if text == "" {
 		return
 	}
 	parts := strings.SplitN(text, ":", 6) // arn, partition, service, region, account, resource
-	i := slices.IndexFunc(sorts, func(a arnOf) bool {
-		return len(parts) == 6 && parts[0] == "arn" && parts[2] == a.service && strings.HasPrefix(parts[5], a.resource) && parts[5] != a.resource
-	})
-	switch {
-	case i < 0:
-		r.errorf(s, path, "%q is not the ARN of a %s; write one such as %s", text, sorts[0].what, sorts[0].example(m))
-	case m.partition() == topology.TestPartition:
-		// what is in regions that do not exist is nowhere else either
-	case parts[1] != m.partition() || sorts[i].regional && parts[3] != m.region:
-		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s", sorts[i].what, strings.TrimPrefix(parts[3]+" of "+parts[1], " of "), m.region, m.partition(), sorts[i].example(m))
+	i := slices.IndexFunc(types, func(a arnType) bool { return a.matches(parts) })
+	if i < 0 {
+		r.errorf(s, path, "%q is not the ARN of a %s; write one such as %s", text, types[0].description, types[0].example(m))
+		return
+	}
+	if m.partition() == topology.TestPartition {
+		return // the cluster's region is made up, so there is nothing to compare with
+	}
+	partition := parts[1]
+	region := parts[3]
+	if partition != m.partition() || types[i].regional && region != m.region {
+		r.errorf(s, path, "the %s is in %s, and cannot be reached from %s of %s, where the cluster is; write one such as %s",
+			types[i].description, strings.TrimPrefix(region+" of "+partition, " of "), m.region, m.partition(), types[i].example(m))
 	}
 }
 
+// arnRule checks the ARNs of certificates, IAM policies, instance profiles and target groups.
 func arnRule(m manifest, r *report) {
 	if lb := m.Spec.API.LoadBalancer; lb != nil {
 		checkARN(r, m, m.Source, "spec.api.loadBalancer.sslCertificate", lb.SSLCertificate, acmCertificate, iamCertificate)
@@ -140,26 +155,26 @@ func arnRule(m manifest, r *report) {
 		policies[kopsspec.Join("spec.externalPolicies", role)] = arns
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
-		policies[item("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = e.AWS.PolicyARNs
+		policies[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = e.AWS.PolicyARNs
 	}
 	for path, arns := range policies {
 		for i, arn := range arns {
-			checkARN(r, m, m.Source, item(path, i), arn, iamPolicy)
+			checkARN(r, m, m.Source, itemPath(path, i), arn, iamPolicy)
 		}
 	}
 	for _, g := range m.groups {
 		checkARN(r, m, g.Source, "spec.iam.profile", g.Spec.IAM.Profile, iamProfile)
 		for i, lb := range g.Spec.ExternalLoadBalancers {
-			checkARN(r, m, g.Source, item("spec.externalLoadBalancers", i)+".targetGroupArn", lb.TargetGroupARN, targetGroup)
+			checkARN(r, m, g.Source, itemPath("spec.externalLoadBalancers", i)+".targetGroupArn", lb.TargetGroupARN, targetGroup)
 		}
 	}
 }
 
-// kmsKeyID is the id of a key, which AWS looks up in its own region; those that several regions have begin with mrk-.
+// kmsKeyID matches a bare KMS key ID, which AWS resolves in the cluster's region. IDs of multi-Region keys start with mrk-.
 var kmsKeyID = regexp.MustCompile(`^(mrk-[0-9a-f]{32}|[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})$`)
 
-// keyRule matters because EC2 accepts a volume with a key that is not there, and lets it vanish later.
-func keyRule(m manifest, r *report) {
+// kmsKeyRule checks the KMS keys of volumes. EC2 accepts a volume with a key that does not exist, and deletes it later.
+func kmsKeyRule(m manifest, r *report) {
 	check := func(s kopsspec.Source, path, key string) {
 		if !kmsKeyID.MatchString(key) && !strings.HasPrefix(key, "alias/") {
 			checkARN(r, m, s, path, key, kmsKey, kmsAlias)
@@ -176,81 +191,84 @@ func keyRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		check(g.Source, "spec.rootVolumeEncryptionKey", g.Spec.RootVolumeEncryptionKey)
 		for i, v := range g.Spec.Volumes {
-			check(g.Source, item("spec.volumes", i)+".key", v.Key)
+			check(g.Source, itemPath("spec.volumes", i)+".key", v.Key)
 		}
 	}
 }
 
-// ebs are the limits of AWS (Amazon EBS User Guide, "Amazon EBS volume types", as of September 2025), zero where there is
-// nothing to set. Regions can lag behind: what they refuse, they refuse when the volume is made.
-// leastIOPS is what every volume has, however small.
-var ebs = map[string]struct{ minGiB, maxGiB, leastIOPS, maxIOPS, iopsPerGiB, maxThroughput int }{
+// ebsLimits are AWS's limits by volume type (Amazon EBS User Guide, "Amazon EBS volume types", as of September 2025). A limit
+// is zero if the type has no such setting. Some regions have lower limits, which only show when the volume is created.
+// baselineIOPS is what a volume gets regardless of its size.
+var ebsLimits = map[string]struct{ minGiB, maxGiB, baselineIOPS, maxIOPS, iopsPerGiB, maxThroughput int }{
 	"gp2":      {minGiB: 1, maxGiB: 16384},
-	"gp3":      {minGiB: 1, maxGiB: 65536, leastIOPS: 3000, maxIOPS: 80000, iopsPerGiB: 500, maxThroughput: 2000},
+	"gp3":      {minGiB: 1, maxGiB: 65536, baselineIOPS: 3000, maxIOPS: 80000, iopsPerGiB: 500, maxThroughput: 2000},
 	"io1":      {minGiB: 4, maxGiB: 16384, maxIOPS: 64000, iopsPerGiB: 50},
 	"io2":      {minGiB: 4, maxGiB: 65536, maxIOPS: 256000, iopsPerGiB: 1000},
 	"standard": {minGiB: 1, maxGiB: 1024},
 }
 
-// The sizes of st1 and sc1 volumes in GiB.
-const minHardDisk, maxHardDisk = 125, 16384
+// The size limits of st1 and sc1 volumes.
+const minHardDiskGiB, maxHardDiskGiB = 125, 16384
 
 // iopsPerThroughput is how many IOPS a gp3 volume needs for each MiB/s.
 const iopsPerThroughput = 4
 
-// checkDisk complains about what EBS does not make. usual is the size that kops chooses.
-func checkDisk(r *report, s kopsspec.Source, path, typ string, size, usual, iops, throughput int) {
-	typ = cmp.Or(typ, "gp3")
-	size = cmp.Or(size, usual)
-	limit, known := ebs[typ]
+// checkDisk reports a volume type, size, IOPS or throughput that EBS does not support. Sizes are in GiB, and throughput in
+// MiB/s. defaultSize is the size that kops uses if size is zero.
+func checkDisk(r *report, s kopsspec.Source, path, volumeType string, size, defaultSize, iops, throughput int) {
+	volumeType = cmp.Or(volumeType, "gp3")
+	size = cmp.Or(size, defaultSize)
+	limit, known := ebsLimits[volumeType]
 	switch {
 	case !known:
-		r.errorf(s, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", typ)
+		r.errorf(s, path, "%q is not a volume type that kops supports; use gp3, gp2, io1, io2 or standard", volumeType)
 	case size < limit.minGiB || size > limit.maxGiB:
-		r.errorf(s, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, typ, limit.minGiB, limit.maxGiB)
-	case limit.maxIOPS > 0 && iops > min(limit.maxIOPS, max(limit.iopsPerGiB*size, limit.leastIOPS)):
-		r.errorf(s, path, "a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total", typ, size, iops, limit.iopsPerGiB, limit.maxIOPS)
-	case limit.maxThroughput > 0 && throughput > min(limit.maxThroughput, max(iops, limit.leastIOPS)/iopsPerThroughput):
-		r.errorf(s, path, "%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput", throughput, iopsPerThroughput*throughput, typ, limit.maxThroughput)
+		r.errorf(s, path, "%d GiB is not a valid size for a %s volume; use %d to %d", size, volumeType, limit.minGiB, limit.maxGiB)
+	case limit.maxIOPS > 0 && iops > min(limit.maxIOPS, max(limit.iopsPerGiB*size, limit.baselineIOPS)):
+		r.errorf(s, path, "a %s volume of %d GiB cannot have %d IOPS; the limit is %d per GiB, and %d in total", volumeType, size, iops, limit.iopsPerGiB, limit.maxIOPS)
+	case limit.maxThroughput > 0 && throughput > min(limit.maxThroughput, max(iops, limit.baselineIOPS)/iopsPerThroughput):
+		r.errorf(s, path, "%d MiB/s need %d IOPS, and no %s volume has more than %d MiB/s; raise the IOPS, or lower the throughput", throughput, iopsPerThroughput*throughput, volumeType, limit.maxThroughput)
 	}
 }
 
-// What kops takes for the disks of members and instances that have no size.
-const usualMember, usualRoot = 20, 64
+// kops's default sizes of etcd volumes and root volumes.
+const defaultEtcdVolumeGiB, defaultRootVolumeGiB = 20, 64
 
+// diskRule checks etcd volumes, root volumes and additional volumes against the limits of EBS.
 func diskRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		for j, v := range e.Members {
-			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), v.VolumeType, v.VolumeSize, usualMember, v.VolumeIOPS, v.VolumeThroughput)
+			checkDisk(r, m.Source, memberPath(i, j, "volumeType"), v.VolumeType, v.VolumeSize, defaultEtcdVolumeGiB, v.VolumeIOPS, v.VolumeThroughput)
 		}
 	}
 	for _, g := range m.groups {
-		checkDisk(r, g.Source, "spec.rootVolumeType", g.Spec.RootVolumeType, g.Spec.RootVolumeSize, usualRoot, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
+		checkDisk(r, g.Source, "spec.rootVolumeType", g.Spec.RootVolumeType, g.Spec.RootVolumeSize, defaultRootVolumeGiB, g.Spec.RootVolumeIOPS, g.Spec.RootVolumeThroughput)
 		for i, v := range g.Spec.Volumes {
-			if v.Type == "st1" || v.Type == "sc1" { // hard disks serve for data only
-				if v.Size < minHardDisk || v.Size > maxHardDisk {
-					r.errorf(g.Source, item("spec.volumes", i)+".type", "%d GiB is not a valid size for a %s volume; use %d to %d", v.Size, v.Type, minHardDisk, maxHardDisk)
+			if v.Type == "st1" || v.Type == "sc1" { // HDD types are only allowed for additional volumes
+				if v.Size < minHardDiskGiB || v.Size > maxHardDiskGiB {
+					r.errorf(g.Source, itemPath("spec.volumes", i)+".type", "%d GiB is not a valid size for a %s volume; use %d to %d", v.Size, v.Type, minHardDiskGiB, maxHardDiskGiB)
 				}
 				continue
 			}
-			checkDisk(r, g.Source, item("spec.volumes", i)+".type", v.Type, v.Size, 0, v.IOPS, v.Throughput)
+			checkDisk(r, g.Source, itemPath("spec.volumes", i)+".type", v.Type, v.Size, 0, v.IOPS, v.Throughput)
 		}
 	}
 }
 
-// deviceName is a name that EC2 takes for an additional disk (Amazon EC2 User Guide, "Device names for volumes").
-// The API reference of BlockDeviceMapping also has them without /dev/.
+// deviceName matches the device names that EC2 accepts for an additional volume (Amazon EC2 User Guide, "Device names for
+// volumes"). The API reference of BlockDeviceMapping also allows them without /dev/.
 var deviceName = regexp.MustCompile(`^(/dev/)?(sd[a-z]([1-9]|1[0-5])?|xvd[a-z][a-z]?|hd[a-z]([1-9]|1[0-5])?)$`)
 
-// rootDevices are the names that images give to the disk they boot from.
+// rootDevices are the device names that AMIs use for the root volume.
 var rootDevices = []string{"/dev/xvda", "/dev/sda", "/dev/sda1"}
 
+// deviceRule checks that each additional volume has a valid device name that is not already in use.
 func deviceRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		taken := slices.Clone(rootDevices)
 		for i, v := range g.Spec.Volumes {
 			device := "/dev/" + strings.TrimPrefix(v.Device, "/dev/")
-			switch path := item("spec.volumes", i) + ".device"; {
+			switch path := itemPath("spec.volumes", i) + ".device"; {
 			case !deviceName.MatchString(v.Device):
 				r.errorf(g.Source, path, "%q is not a valid device name for an EBS volume; write one such as /dev/xvdd or /dev/sdf", v.Device)
 			case slices.Contains(taken, device):
@@ -261,8 +279,9 @@ func deviceRule(m manifest, r *report) {
 	}
 }
 
-// mixedRule has limits of Auto Scaling groups, which Karpenter does not use.
-func mixedRule(m manifest, r *report) {
+// mixedInstancesRule checks maxPrice and mixedInstancesPolicy against the limits of Auto Scaling groups. It skips Karpenter
+// groups, which have no Auto Scaling group.
+func mixedInstancesRule(m manifest, r *report) {
 	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.Karpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
 			r.errorf(g.Source, "spec.maxPrice", "%q is not a price; write US dollars per hour, such as \"0.10\"", g.Spec.MaxPrice)
@@ -276,50 +295,52 @@ func mixedRule(m manifest, r *report) {
 		}
 		for i, name := range p.Instances {
 			if slices.Contains(p.Instances[:i], name) {
-				r.errorf(g.Source, item("spec.mixedInstancesPolicy.instances", i), "type %s is listed twice; keep one", name)
+				r.errorf(g.Source, itemPath("spec.mixedInstancesPolicy.instances", i), "type %s is listed twice; keep one", name)
 			}
 		}
-		pool := g.Source.Has("spec.warmPool")
-		common := m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
-		if size := cmp.Or(g.Spec.WarmPool.MaxSize, m.Spec.WarmPool.MaxSize); (pool || common) && number(size, 1) != 0 {
+		hasOwnPool := g.Source.Has("spec.warmPool")
+		inheritsPool := m.Source.Has("spec.warmPool") && (g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer)
+		poolSize := cmp.Or(g.Spec.WarmPool.MaxSize, m.Spec.WarmPool.MaxSize)
+		if (hasOwnPool || inheritsPool) && intOrDefault(poolSize, 1) != 0 {
 			r.errorf(g.Source, "spec.warmPool", "AWS does not support a warm pool for group %s, which has a mixedInstancesPolicy; give the group warmPool.maxSize: 0", g.Name())
 		}
 	}
 }
 
-// scalingProcesses are what Auto Scaling does by itself (Amazon EC2 Auto Scaling User Guide, "Types of processes").
+// scalingProcesses are the Auto Scaling processes that can be suspended (Amazon EC2 Auto Scaling User Guide, "Types of
+// processes").
 var scalingProcesses = []string{
 	"AddToLoadBalancer", "AlarmNotification", "AZRebalance", "HealthCheck", "InstanceRefresh",
 	"Launch", "ReplaceUnhealthy", "ScheduledActions", "Terminate",
 }
 
-// boundsRule leaves out what is not written.
+// boundsRule checks numeric and enumerated settings against the values that AWS allows. It skips fields that are not set.
 func boundsRule(m manifest, r *report) {
-	within := func(s kopsspec.Source, path string, n, least, most int) {
-		if n != 0 && (n < least || n > most) {
-			r.errorf(s, path, "%d is not within AWS's bounds; use %d to %d", n, least, most)
+	checkRange := func(s kopsspec.Source, path string, n, minimum, maximum int) {
+		if n != 0 && (n < minimum || n > maximum) {
+			r.errorf(s, path, "%d is not within AWS's bounds; use %d to %d", n, minimum, maximum)
 		}
 	}
-	among := func(s kopsspec.Source, path, word string, known ...string) {
-		if word != "" && !slices.Contains(known, word) {
-			r.errorf(s, path, "%q is not known here; use %s", word, strings.Join(known, ", "))
+	checkOneOf := func(s kopsspec.Source, path, value string, known ...string) {
+		if value != "" && !slices.Contains(known, value) {
+			r.errorf(s, path, "%q is not known here; use %s", value, strings.Join(known, ", "))
 		}
 	}
-	within(m.Source, "spec.warmPool.lifecycleHookTimeout", m.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
+	checkRange(m.Source, "spec.warmPool.lifecycleHookTimeout", m.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
 	for _, g := range m.groups {
-		if low := number(g.Spec.MinSize, 0); low < 0 {
-			r.errorf(g.Source, "spec.minSize", "group %s has minSize %d; use 0 or more", g.Name(), low)
+		if minSize := intOrDefault(g.Spec.MinSize, 0); minSize < 0 {
+			r.errorf(g.Source, "spec.minSize", "group %s has minSize %d; use 0 or more", g.Name(), minSize)
 		}
-		within(g.Source, "spec.warmPool.lifecycleHookTimeout", g.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
+		checkRange(g.Source, "spec.warmPool.lifecycleHookTimeout", g.Spec.WarmPool.LifecycleHookTimeout, 30, 7200)
 		if d, _ := time.ParseDuration(g.Spec.MaxInstanceLifetime); d > 365*24*time.Hour {
 			r.errorf(g.Source, "spec.maxInstanceLifetime", "AWS allows a lifetime of at most a year; use 24h to 8760h, or 0 for no limit")
 		}
 		if p := g.Spec.MixedInstancesPolicy; p != nil {
-			within(g.Source, "spec.mixedInstancesPolicy.spotInstancePools", p.SpotInstancePools, 1, 20)
-			among(g.Source, "spec.mixedInstancesPolicy.onDemandAllocationStrategy", p.OnDemandAllocationStrategy, "prioritized", "lowest-price")
+			checkRange(g.Source, "spec.mixedInstancesPolicy.spotInstancePools", p.SpotInstancePools, 1, 20)
+			checkOneOf(g.Source, "spec.mixedInstancesPolicy.onDemandAllocationStrategy", p.OnDemandAllocationStrategy, "prioritized", "lowest-price")
 		}
 		for i, process := range g.Spec.SuspendProcesses {
-			among(g.Source, item("spec.suspendProcesses", i), process, scalingProcesses...)
+			checkOneOf(g.Source, itemPath("spec.suspendProcesses", i), process, scalingProcesses...)
 		}
 	}
 }

@@ -23,67 +23,71 @@ var clusterRules = []rule{
 }
 
 var (
-	dnsLabel = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
-	version  = regexp.MustCompile(`^v?1\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
+	dnsLabel                = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+	kubernetesVersionSyntax = regexp.MustCompile(`^v?1\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
 )
 
-// maxClusterName leaves room for it in the key of a tag, behind kubernetes.io/cluster/.
+// maxClusterName is the longest name that fits in the tag key kubernetes.io/cluster/NAME.
 const maxClusterName = maxTagKey - len("kubernetes.io/cluster/")
 
-// clusterNameRule is strict, as the name becomes that of files, too.
+// clusterNameRule requires a DNS name. It is strict because the name also becomes part of file names.
 func clusterNameRule(m manifest, r *report) {
 	const path = "metadata.name"
 	name := m.Name()
 	switch labels := strings.Split(name, "."); {
 	case name == "":
-		// assemble has said so
+		// checkOwners has reported it.
 	case slices.ContainsFunc(labels, func(l string) bool { return !dnsLabel.MatchString(l) }):
 		r.errorf(m.Source, path, "%q is not a DNS name; use lower-case letters, digits, dashes and dots", name)
 	case len(name) > maxClusterName:
 		r.errorf(m.Source, path, "the name has %d characters, and the tag kubernetes.io/cluster/NAME, which identifies the cluster's resources, has room for %d; shorten it", len(name), maxClusterName)
-	case m.gossips():
+	case m.usesGossip():
 		r.warnf(m.Source, path, "a name ending in .k8s.local means gossip DNS, which kops 1.37 refuses; once the cluster runs kops 1.36 with a network load balancer, set topology.dns.type to None")
 	}
 }
 
-const aws = "aws"
+const cloudProviderAWS = "aws"
 
 func cloudRule(m manifest, r *report) {
-	if c := m.Spec.CloudProvider; c != aws {
+	if c := m.Spec.CloudProvider; c != cloudProviderAWS {
 		r.errorf(m.Source, "spec.cloudProvider", "the cloud is %q, and only aws is supported; write cloudProvider: aws", c)
 	}
 }
 
-// versionRule leaves to kops which versions it runs.
+// versionRule checks only the syntax of spec.kubernetesVersion. kops decides which versions it supports.
 func versionRule(m manifest, r *report) {
-	if !version.MatchString(m.Spec.KubernetesVersion) {
+	if !kubernetesVersionSyntax.MatchString(m.Spec.KubernetesVersion) {
 		r.errorf(m.Source, "spec.kubernetesVersion", "%q is not a Kubernetes version, so upgrades cannot be ordered; write one such as v1.34.2", m.Spec.KubernetesVersion)
 	}
 }
 
+// stateStoreRule checks that spec.configBase is an S3 folder, and is not named after another cluster.
 func stateStoreRule(m manifest, r *report) {
 	base := strings.TrimSuffix(m.Spec.ConfigBase, "/")
 	if base == "" {
 		r.errorf(m.Source, "spec.configBase", "the cluster has no state store; write s3://BUCKET/%s here, or stateStore: s3://BUCKET in quorate.yaml, or give --state-store as kops's --state", m.Name())
 		return
 	}
-	if !isStore(base) {
+	if !isStoreURL(base) {
 		r.errorf(m.Source, "spec.configBase", "%q is not a state store; write s3://BUCKET/%s", m.Spec.ConfigBase, m.Name())
 		return
 	}
-	// A copied manifest with the old configBase would take another cluster's keys and backups for its own.
+	// A copied manifest that keeps the old configBase would use another cluster's keys and backups.
 	store, folder := path.Split(base)
-	if strings.Contains(folder, ".") && strings.Contains(m.Name(), ".") && !strings.HasSuffix(store, "://") && folder != m.Name() {
+	isBucketRoot := strings.HasSuffix(store, "://")
+	bothAreDNSNames := strings.Contains(folder, ".") && strings.Contains(m.Name(), ".")
+	if bothAreDNSNames && !isBucketRoot && folder != m.Name() {
 		r.errorf(m.Source, "spec.configBase", "this is the folder of a cluster named %s; write %s%s, or correct metadata.name", folder, store, m.Name())
 	}
 }
 
+// pluginRule warns if no network plugin is set, and rejects kubenet in private subnets.
 func pluginRule(m manifest, r *report) {
 	if len(m.Plugins()) == 0 {
 		r.warnf(m.Source, "spec.networking", "no network plugin is chosen, so no node becomes ready until you install one; write one, such as cilium: {}")
 	}
 	for i, s := range m.Spec.Subnets {
-		if m.plugin() == "kubenet" && s.Type == "Private" {
+		if m.networkPlugin() == "kubenet" && s.Type == "Private" {
 			r.errorf(m.Source, subnetPath(i, "type"), "kubenet does not work in private subnets, because it supports one route table and they need several; choose another network plugin, such as cilium")
 		}
 	}
@@ -91,20 +95,22 @@ func pluginRule(m manifest, r *report) {
 
 const classClassic = "Classic"
 
+// loadBalancerRule warns if the API uses a Classic Load Balancer.
 func loadBalancerRule(m manifest, r *report) {
 	const path = "spec.api.loadBalancer.class"
 	switch lb := m.apiBalancer(); {
 	case lb == nil || lb.Class != classClassic:
-	case m.gossips():
+	case m.usesGossip():
 		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, and Quorate cannot replace one in a gossip cluster, because clients use its address; move to class: Network with kops, and import the cluster again")
 	default:
 		r.warnf(m.Source, path, "kops has deprecated Classic load balancers, which are also its default if no class is set; set class: Network to migrate without API downtime")
 	}
 }
 
-// zoneID is what Route 53 calls a hosted zone; its ids have at most 32 characters.
+// zoneID matches the ID of a Route 53 hosted zone, which has at most 32 characters.
 var zoneID = regexp.MustCompile(`^Z[A-Z0-9]{1,31}$`)
 
+// recordRule checks spec.dnsZone, and that the cluster's DNS records have distinct names.
 func recordRule(m manifest, r *report) {
 	if !m.publishesDNS() {
 		return
@@ -112,11 +118,11 @@ func recordRule(m manifest, r *report) {
 	if zone := m.hostedZone(); zone.IsID() && !zoneID.MatchString(zone.Name) && m.Spec.DNSZone != "" {
 		r.errorf(m.Source, "spec.dnsZone", "%q is neither the name of a hosted zone, such as example.com, nor its id, such as Z0123456789ABCDEFGHIJ", zone.Name)
 	}
-	names := []string{m.qualified("api.internal"), m.qualified("kops-controller.internal")}
+	names := []string{m.qualifiedName("api.internal"), m.qualifiedName("kops-controller.internal")}
 	for _, given := range []struct{ path, name string }{
 		{"spec.masterPublicName", m.publicName()}, {"spec.topology.bastion.bastionPublicName", m.Spec.Topology.Bastion.PublicName},
 	} {
-		name := recordName(given.name)
+		name := normalizeDNSName(given.name)
 		if slices.Contains(names, name) {
 			r.errorf(m.Source, given.path, "the cluster has another record %s; choose another name", name)
 		}
@@ -124,22 +130,23 @@ func recordRule(m manifest, r *report) {
 	}
 }
 
-// sshKinds are the algorithms that EC2 imports keys of (Amazon EC2 User Guide, "Create a key pair for your Amazon EC2
-// instance"). Others are fine for sshd and refused by ImportKeyPair.
-var sshKinds = []string{ssh.KeyAlgoRSA, ssh.KeyAlgoED25519}
+// ec2KeyTypes are the SSH key types that EC2 can import (Amazon EC2 User Guide, "Create a key pair for your Amazon EC2
+// instance"). sshd accepts other types, but ImportKeyPair rejects them.
+var ec2KeyTypes = []string{ssh.KeyAlgoRSA, ssh.KeyAlgoED25519}
 
+// sshKeyRule allows at most one SSH key, of a type that EC2 can import.
 func sshKeyRule(m manifest, r *report) {
-	for i, k := range m.keys {
+	for i, k := range m.sshKeys {
 		if key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(k.Spec.PublicKey)); err != nil {
 			r.errorf(k.Source, "spec.publicKey", "this is not a public key; copy the whole line of the .pub file")
-		} else if !slices.Contains(sshKinds, key.Type()) {
+		} else if !slices.Contains(ec2KeyTypes, key.Type()) {
 			r.errorf(k.Source, "spec.publicKey", "EC2 imports RSA and ED25519 keys, not %s; create one with ssh-keygen -t ed25519", key.Type())
 		}
 		if i > 0 {
-			r.errorf(k.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.keys))
+			r.errorf(k.Source, "metadata.name", "AWS instances take one SSH key, and the cluster has %d; keep one", len(m.sshKeys))
 		}
 	}
 }
 
-// item is the path of an element of a list.
-func item(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }
+// itemPath returns the YAML path of item i of the list at path.
+func itemPath(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }

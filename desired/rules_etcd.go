@@ -17,11 +17,13 @@ var etcdRules = []rule{
 	{"control-plane nodes are spread over zones", etcdZoneRule},
 }
 
-// maxEtcdMembers is where more members make etcd slower and no safer (etcd FAQ: at most seven).
+// maxEtcdMembers is the largest size that the etcd FAQ recommends. More members make etcd slower, but no safer.
 const maxEtcdMembers = 7
 
-func etcdPath(i int, field string) string { return item("spec.etcdClusters", i) + "." + field }
+// etcdPath returns the YAML path of a field of etcd cluster i.
+func etcdPath(i int, field string) string { return itemPath("spec.etcdClusters", i) + "." + field }
 
+// memberPath returns the YAML path of a field of member j of etcd cluster i.
 func memberPath(i, j int, field string) string {
 	return fmt.Sprintf("spec.etcdClusters[%d].etcdMembers[%d].%s", i, j, field)
 }
@@ -40,14 +42,15 @@ func etcdCountRule(m manifest, r *report) {
 	}
 }
 
+// etcdMemberRule checks that each etcd member has a valid name, and is on a control-plane group.
 func etcdMemberRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		for j, member := range e.Members {
 			if !groupNameSyntax.MatchString(member.Name) { // kops names members after groups and subnets, and they cannot be renamed
 				r.errorf(m.Source, memberPath(i, j, "name"), "%q cannot be part of a host name; use letters, digits and dashes", member.Name)
 			}
-			switch g := m.group(member.InstanceGroup); {
-			case member.InstanceGroup == "": // kops says so
+			switch g := m.findGroup(member.InstanceGroup); {
+			case member.InstanceGroup == "": // kops reports it
 			case g.Name() == "":
 				r.errorf(m.Source, memberPath(i, j, "instanceGroup"), "there is no instance group %q; name a control-plane group", member.InstanceGroup)
 			case g.Role() != kopsspec.ControlPlane:
@@ -57,7 +60,7 @@ func etcdMemberRule(m manifest, r *report) {
 	}
 }
 
-// etcdSpreadRule: two members on one instance fail together, and count as two when they do.
+// etcdSpreadRule rejects two members of one etcd cluster on the same instance, whose failure would cost two votes.
 func etcdSpreadRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
 		for j, member := range e.Members {
@@ -70,12 +73,13 @@ func etcdSpreadRule(m manifest, r *report) {
 	}
 }
 
+// etcdBackupRule rejects etcd clusters that share a backup store.
 func etcdBackupRule(m manifest, r *report) {
 	stores := map[string]string{}
 	for i, e := range m.Spec.EtcdClusters {
 		store := e.Backups.Store
 		if store == "" {
-			continue // kops gives each its own
+			continue // kops's default is different for each etcd cluster
 		}
 		if other, taken := stores[store]; taken {
 			r.errorf(m.Source, etcdPath(i, "backups.backupStore"), "etcd clusters %s and %s would overwrite each other's backups; give each its own place", other, e.Name)
@@ -84,21 +88,21 @@ func etcdBackupRule(m manifest, r *report) {
 	}
 }
 
-// etcdZoneRule warns where a zone holds so many members that etcd does not survive its failure.
+// etcdZoneRule warns if the failure of one zone would cost an etcd cluster its quorum.
 func etcdZoneRule(m manifest, r *report) {
 	for i, e := range m.Spec.EtcdClusters {
-		inZone := map[string]int{}
+		membersByZone := map[string]int{}
 		for _, member := range e.Members {
-			if zone := m.subnetOf(m.group(member.InstanceGroup)).Zone; zone != "" {
-				inZone[zone]++
+			if zone := m.firstSubnetOf(m.findGroup(member.InstanceGroup)).Zone; zone != "" {
+				membersByZone[zone]++
 			}
 		}
-		for _, zone := range slices.Sorted(maps.Keys(inZone)) {
-			n := inZone[zone]
-			all := len(e.Members)
-			if quorum := all/2 + 1; all > 1 && all-n < quorum {
+		for _, zone := range slices.Sorted(maps.Keys(membersByZone)) {
+			n := membersByZone[zone]
+			total := len(e.Members)
+			if quorum := total/2 + 1; total > 1 && total-n < quorum {
 				r.warnf(m.Source, etcdPath(i, "etcdMembers"), "when zone %s fails, %d of the %d members of etcd cluster %s fail with it, the other %d are not a majority, and the API stops accepting writes; spread the control-plane nodes over three zones",
-					zone, n, all, e.Name, all-n)
+					zone, n, total, e.Name, total-n)
 			}
 		}
 	}

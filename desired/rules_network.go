@@ -4,25 +4,27 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
 var networkRules = []rule{
 	{"zones are zones of one region", zoneRule},
-	{"ranges are ranges of AWS and apart from each other", rangeRule},
+	{"ranges are ranges of AWS and apart from each other", cidrRule},
 	{"services have no more addresses than the API server counts", serviceRangeRule},
-	{"given subnets are in a given VPC", givenRule},
+	{"given subnets are in a given VPC", existingSubnetsRule},
 	{"an address serves one NAT gateway", publicIPRule},
 	{"a load balancer is once in a zone", loadBalancerZoneRule},
 	{"access lists say nothing twice", accessRule},
 }
 
-func subnetPath(i int, field string) string { return item("spec.subnets", i) + "." + field }
+func subnetPath(i int, field string) string { return itemPath("spec.subnets", i) + "." + field }
 
 var zoneName = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+[a-z]$`)
 
-// zoneRule is strict, as the region becomes a part of AWS's addresses.
+// zoneRule requires every subnet to have a valid zone, all in one region. It is strict because the region becomes part of the
+// URLs of AWS endpoints.
 func zoneRule(m manifest, r *report) {
 	if m.region == "" {
 		r.errorf(m.Source, "spec.subnets", "the cluster has no subnet with a zone; list at least one, with name, type and zone")
@@ -39,69 +41,82 @@ func zoneRule(m manifest, r *report) {
 	}
 }
 
-// placed is a range with its place in the Cluster document.
-type placed struct{ path, text string }
+// A cidrField is a CIDR and its YAML path in the Cluster document.
+type cidrField struct{ path, cidr string }
 
-func (a placed) overlaps(b placed) bool {
-	return a.text == b.text || parseRange(a.text).Overlaps(parseRange(b.text)) // two /64#1 are one part of the VPC's own block
+func (a cidrField) overlaps(b cidrField) bool {
+	return a.cidr == b.cidr || parseCIDR(a.cidr).Overlaps(parseCIDR(b.cidr)) // /64#K does not parse, so compare the text too
 }
 
-// amazonPart is the K-th /64 of the /56 that Amazon gives a VPC, with K in hexadecimal.
-var amazonPart = regexp.MustCompile(`^/64#[0-9a-f]{1,2}$`)
+// amazonIPv6Subnet matches kops's notation /64#K: the K-th /64 of the /56 that Amazon assigns to the VPC. K is hexadecimal.
+var amazonIPv6Subnet = regexp.MustCompile(`^/64#[0-9a-f]{1,2}$`)
 
-// rangeRule leaves alone what is there already, and what is no range at all to kops.
-func rangeRule(m manifest, r *report) {
-	network := []placed{{"spec.networkCIDR", m.Spec.NetworkCIDR}}
-	subnets := []placed{}
+// cidrRule checks that the CIDRs of the VPC and of new subnets have sizes that AWS allows, and do not overlap. It skips
+// existing subnets, and leaves it to kops to report malformed CIDRs.
+func cidrRule(m manifest, r *report) {
+	network := []cidrField{{"spec.networkCIDR", m.Spec.NetworkCIDR}}
+	subnets := []cidrField{}
 	for i, text := range m.Spec.AdditionalNetworkCIDRs {
-		network = append(network, placed{item("spec.additionalNetworkCIDRs", i), text})
+		network = append(network, cidrField{itemPath("spec.additionalNetworkCIDRs", i), text})
 	}
 	for i, s := range m.Spec.Subnets {
 		if s.ID == "" {
-			subnets = append(subnets, placed{subnetPath(i, "cidr"), s.CIDR}, placed{subnetPath(i, "ipv6CIDR"), s.IPv6CIDR})
+			subnets = append(subnets, cidrField{subnetPath(i, "cidr"), s.CIDR}, cidrField{subnetPath(i, "ipv6CIDR"), s.IPv6CIDR})
 		}
 	}
-	for _, all := range [][]placed{network, subnets} {
-		for i, p := range all {
-			if p.text == "" {
+	for _, fields := range [][]cidrField{network, subnets} {
+		for i, field := range fields {
+			if field.cidr == "" {
 				continue
 			}
-			if cidr := parseRange(p.text); cidr.IsValid() && !isMade(cidr) || p.text[0] == '/' && !amazonPart.MatchString(p.text) {
-				r.errorf(m.Source, p.path, "%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own", p.text)
+			if isRejectedByAWS(field.cidr) {
+				r.errorf(m.Source, field.path, "%s is not a valid CIDR for a VPC or subnet; AWS accepts IPv4 ranges from /16 to /28, IPv6 ranges from /44 to /64 in steps of four, and /64#0 to /64#ff of its own", field.cidr)
 			}
-			if other := slices.IndexFunc(all[:i], p.overlaps); other >= 0 {
-				r.errorf(m.Source, p.path, "%s overlaps %s of %s; AWS does not allow overlapping ranges", p.text, all[other].text, all[other].path)
+			if other := slices.IndexFunc(fields[:i], field.overlaps); other >= 0 {
+				r.errorf(m.Source, field.path, "%s overlaps %s of %s; AWS does not allow overlapping ranges", field.cidr, fields[other].cidr, fields[other].path)
 			}
 		}
 	}
 }
 
-// isMade tells whether AWS makes ranges of that size.
-func isMade(p netip.Prefix) bool {
+// isRejectedByAWS reports whether text is a CIDR of a size that AWS does not allow, or starts with a slash without being a
+// valid /64#K.
+func isRejectedByAWS(text string) bool {
+	if strings.HasPrefix(text, "/") {
+		return !amazonIPv6Subnet.MatchString(text)
+	}
+	prefix := parseCIDR(text)
+	return prefix.IsValid() && !isValidAWSPrefixLength(prefix)
+}
+
+// isValidAWSPrefixLength reports whether AWS allows a VPC or subnet of this size.
+func isValidAWSPrefixLength(p netip.Prefix) bool {
 	if p.Addr().Is4() {
 		return p.Bits() >= 16 && p.Bits() <= 28
 	}
 	return p.Bits() >= 44 && p.Bits() <= 64 && p.Bits()%4 == 0
 }
 
-// serviceBits is how many bits of an address the API server chooses for a service (kube-apiserver,
-// --service-cluster-ip-range). With more it does not start.
-const serviceBits = 20
+// maxServiceHostBits is the most host bits that kube-apiserver accepts in --service-cluster-ip-range. With a larger range it
+// does not start.
+const maxServiceHostBits = 20
 
 func serviceRangeRule(m manifest, r *report) {
-	services := parseRange(m.Spec.ServiceClusterIPRange)
-	if least := services.Addr().BitLen() - serviceBits; services.IsValid() && services.Bits() < least {
-		r.errorf(m.Source, "spec.serviceClusterIPRange", "%s is larger than the API server supports; use /%d or smaller", services, least)
+	services := parseCIDR(m.Spec.ServiceClusterIPRange)
+	if minPrefixLength := services.Addr().BitLen() - maxServiceHostBits; services.IsValid() && services.Bits() < minPrefixLength {
+		r.errorf(m.Source, "spec.serviceClusterIPRange", "%s is larger than the API server supports; use /%d or smaller", services, minPrefixLength)
 	}
 }
 
-func givenRule(m manifest, r *report) {
-	made := slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.ID == "" })
-	if !made && m.Spec.NetworkID == "" && len(m.Spec.Subnets) > 0 {
+// existingSubnetsRule requires spec.networkID if all subnets are existing ones, given by ID.
+func existingSubnetsRule(m manifest, r *report) {
+	hasNewSubnet := slices.ContainsFunc(m.Spec.Subnets, func(s kopsspec.Subnet) bool { return s.ID == "" })
+	if !hasNewSubnet && m.Spec.NetworkID == "" && len(m.Spec.Subnets) > 0 {
 		r.errorf(m.Source, subnetPath(0, "id"), "subnet %s exists already, so its VPC does too; write networkID", m.Spec.Subnets[0].Name)
 	}
 }
 
+// publicIPRule rejects a publicIP that is used for the NAT gateways of two zones.
 func publicIPRule(m manifest, r *report) {
 	zones := map[string]string{}
 	for i, s := range m.Spec.Subnets {
@@ -112,28 +127,30 @@ func publicIPRule(m manifest, r *report) {
 	}
 }
 
+// loadBalancerZoneRule allows the API load balancer only one subnet per zone.
 func loadBalancerZoneRule(m manifest, r *report) {
 	if m.Spec.API.LoadBalancer == nil {
 		return
 	}
 	zones := map[string]string{}
 	for i, given := range m.Spec.API.LoadBalancer.Subnets {
-		zone := m.subnet(given.Name).Zone
+		zone := m.findSubnet(given.Name).Zone
 		if other, taken := zones[zone]; taken && zone != "" {
-			r.errorf(m.Source, item("spec.api.loadBalancer.subnets", i)+".name", "subnets %s and %s are both in zone %s; a load balancer can use only one subnet per zone", other, given.Name, zone)
+			r.errorf(m.Source, itemPath("spec.api.loadBalancer.subnets", i)+".name", "subnets %s and %s are both in zone %s; a load balancer can use only one subnet per zone", other, given.Name, zone)
 		}
 		zones[zone] = given.Name
 	}
 }
 
-// accessRule: kops ends itself over two rules of one name.
+// accessRule rejects duplicates in the access lists. They would produce two security group rules with the same name, which
+// makes kops exit with a fatal error.
 func accessRule(m manifest, r *report) {
 	for path, list := range map[string][]string{
 		"spec.sshAccess": m.Spec.SSHAccess, "spec.kubernetesApiAccess": m.Spec.KubernetesAPIAccess, "spec.nodePortAccess": m.Spec.NodePortAccess,
 	} {
 		for i, source := range list {
 			if slices.Contains(list[:i], source) {
-				r.errorf(m.Source, item(path, i), "%s is listed twice; keep one", source)
+				r.errorf(m.Source, itemPath(path, i), "%s is listed twice; keep one", source)
 			}
 		}
 	}

@@ -1,36 +1,38 @@
 package desired
 
-import (
-	"cmp"
-
-	"github.com/quorate/quorate/desired/kopsspec"
-)
+import "github.com/quorate/quorate/desired/kopsspec"
 
 var scalingRules = []rule{
 	{"only groups without etcd members scale", scalingRoleRule},
-	{"a group that follows its CPU has room to", scalingRoomRule},
+	{"a group that follows its CPU has room to", scalingRangeRule},
 }
 
+// scalingRoleRule rejects the scaling annotations on control-plane groups and Karpenter groups.
 func scalingRoleRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for _, name := range []string{cpuTarget, scalingSchedule} {
-			switch _, written := g.Metadata.Annotations[annotationPrefix+name]; {
-			case written && g.Role() == kopsspec.ControlPlane:
+			switch _, isSet := g.Metadata.Annotations[annotationPrefix+name]; {
+			case isSet && g.Role() == kopsspec.ControlPlane:
 				r.errorf(g.Source, annotationPath(name), "control-plane instances run etcd members, so they must not be scaled by load or on a schedule; remove the annotation")
-			case written && g.Karpenter():
+			case isSet && g.Karpenter():
 				r.errorf(g.Source, annotationPath(name), "Karpenter scales this group, which has no Auto Scaling group; remove the annotation")
 			}
 		}
 	}
 }
 
-func scalingRoomRule(m manifest, r *report) {
+// scalingRangeRule warns if a group has a CPU target but cannot scale: minSize equals maxSize, and no schedule changes them.
+func scalingRangeRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		_, target := g.Metadata.Annotations[annotationPrefix+cpuTarget]
-		_, schedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
-		usual := cmp.Or(map[kopsspec.Role]int{kopsspec.Bastion: 1, kopsspec.ControlPlane: 1}[g.Role()], 2)
-		if most := number(g.Spec.MaxSize, usual); target && !schedule && number(g.Spec.MinSize, usual) == most {
-			r.warnf(g.Source, annotationPath(cpuTarget), "minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize", most)
+		_, hasTarget := g.Metadata.Annotations[annotationPrefix+cpuTarget]
+		_, hasSchedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
+		defaultSize := 2
+		if g.Role() == kopsspec.Bastion || g.Role() == kopsspec.ControlPlane {
+			defaultSize = 1
+		}
+		maxSize := intOrDefault(g.Spec.MaxSize, defaultSize)
+		if hasTarget && !hasSchedule && intOrDefault(g.Spec.MinSize, defaultSize) == maxSize {
+			r.warnf(g.Source, annotationPath(cpuTarget), "minSize and maxSize are both %d, so the group cannot scale on CPU; raise maxSize", maxSize)
 		}
 	}
 }

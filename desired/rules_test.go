@@ -354,7 +354,7 @@ func TestEveryRuleFindsItsMistakes(t *testing.T) {
 		for _, c := range cases[rule.name] {
 			t.Run(rule.name+"/"+c.want, func(t *testing.T) {
 				var found report
-				for _, m := range assemble("", []File{{"k.yaml", []byte(apply(t, good, c.edits))}}, nil, &report{}) {
+				for _, m := range assembleManifests("", []File{{"k.yaml", []byte(apply(t, good, c.edits))}}, nil, &report{}) {
 					rule.check(m, &found)
 				}
 				if !strings.Contains(listProblems(found.problems), ": "+c.want) {

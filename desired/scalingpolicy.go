@@ -7,14 +7,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// cpuTarget is the annotation that keeps the CPU of a group's instances, in percent, near a number.
+// cpuTarget is the annotation that scales a group to keep its average CPU usage near a percentage.
 const cpuTarget = "scaling-cpu-target"
 
+// scalingPolicies returns a target tracking policy for each group with quorate.dev/scaling-cpu-target.
 func (m manifest) scalingPolicies() []topology.Resource {
 	var policies []topology.Resource
 	for _, g := range m.groups {
-		text, wanted := g.Metadata.Annotations[annotationPrefix+cpuTarget]
-		if !wanted {
+		text, isSet := g.Metadata.Annotations[annotationPrefix+cpuTarget]
+		if !isSet {
 			continue
 		}
 		target, _ := parseCPUTarget(text)
@@ -26,23 +27,24 @@ func (m manifest) scalingPolicies() []topology.Resource {
 	return policies
 }
 
-// markScaled lets the group be found again by its policies and actions.
-func markScaled(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
-	_, target := g.Metadata.Annotations[annotationPrefix+cpuTarget]
-	_, schedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
-	if !target && !schedule {
+// withScalingTag adds a tag to a group that has a CPU target or a scaling schedule. The tag tells discovery to list the group's
+// scaling policies and scheduled actions.
+func withScalingTag(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
+	_, hasTarget := g.Metadata.Annotations[annotationPrefix+cpuTarget]
+	_, hasSchedule := g.Metadata.Annotations[annotationPrefix+scalingSchedule]
+	if !hasTarget && !hasSchedule {
 		return tags
 	}
 	return tags.With(topology.Tags{topology.TagScaling: "true"})
 }
 
-// parseCPUTarget reads what isCPUTarget takes.
+// parseCPUTarget parses a percentage, and reports whether it is above 0 and at most 100.
 func parseCPUTarget(value string) (float64, bool) {
 	target, err := strconv.ParseFloat(value, 64)
 	return target, err == nil && target > 0 && target <= 100
 }
 
-func isCPUTarget(_ manifest, value string) string {
+func validateCPUTarget(_ manifest, value string) string {
 	if _, ok := parseCPUTarget(value); ok {
 		return ""
 	}

@@ -7,124 +7,131 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	_ "time/tzdata" // which time zones there are must not depend on the instance that asks
+	_ "time/tzdata" // the set of valid time zones must not depend on the host
 
 	"github.com/robfig/cron/v3"
 
 	"github.com/quorate/quorate/topology"
 )
 
-// scalingSchedule is the annotation that sets a group's bounds at certain times: entries such as
-// "0 6 * * MON-FRI min=3 max=10 tz=Europe/Berlin", one per line or separated by semicolons.
+// scalingSchedule is the annotation that changes a group's size limits on a schedule. It has entries such as "0 6 * * MON-FRI
+// min=3 max=10 tz=Europe/Berlin", one per line or separated by semicolons.
 const scalingSchedule = "scaling-schedule"
 
 // maxScheduledActions is AWS's limit for one group.
 // https://docs.aws.amazon.com/autoscaling/ec2/userguide/ec2-auto-scaling-quotas.html
 const maxScheduledActions = 125
 
+// scheduledActions returns an Auto Scaling scheduled action for each entry of each group's quorate.dev/scaling-schedule.
 func (m manifest) scheduledActions() []topology.Resource {
 	if m.isStopped() {
 		return nil // a schedule would start workers without a control plane
 	}
 	var actions []topology.Resource
 	for _, g := range m.groups {
-		times, _ := parseSchedule(g.Metadata.Annotations[annotationPrefix+scalingSchedule])
-		for _, t := range times {
+		entries, _ := parseSchedule(g.Metadata.Annotations[annotationPrefix+scalingSchedule])
+		for _, entry := range entries {
 			actions = append(actions, topology.ScheduledAction{
-				Name: t.name(), Group: m.groupRef(g), Recurrence: t.recurrence, TimeZone: t.zone,
-				Min: t.sizes["min"], Max: t.sizes["max"], Desired: t.sizes["desired"], Ownership: topology.Owned,
+				Name: entry.actionName(), Group: m.groupRef(g), Recurrence: entry.recurrence, TimeZone: entry.timeZone,
+				Min: entry.sizes["min"], Max: entry.sizes["max"], Desired: entry.sizes["desired"], Ownership: topology.Owned,
 			})
 		}
 	}
 	return actions
 }
 
-// scheduled is one entry of a schedule.
-type scheduled struct {
-	recurrence, zone string
-	sizes            map[string]int // min, max, desired
+// A scheduleEntry is one entry of quorate.dev/scaling-schedule.
+type scheduleEntry struct {
+	recurrence, timeZone string
+	sizes                map[string]int // min, max, desired
 }
 
-func (s scheduled) name() string { return topology.ScheduledActionName(s.recurrence, s.zone) }
-
-func isScalingSchedule(_ manifest, value string) string {
-	_, complaint := parseSchedule(value)
-	return complaint
+func (s scheduleEntry) actionName() string {
+	return topology.ScheduledActionName(s.recurrence, s.timeZone)
 }
 
-// parseSchedule reads all entries, or says what is wrong with the first bad one.
-func parseSchedule(value string) (list []scheduled, complaint string) {
-	for entry := range strings.SplitSeq(strings.ReplaceAll(value, "\n", ";"), ";") {
-		if strings.TrimSpace(entry) == "" {
+func validateScalingSchedule(_ manifest, value string) string {
+	_, problem := parseSchedule(value)
+	return problem
+}
+
+// parseSchedule parses the value of quorate.dev/scaling-schedule. If it is invalid, the result is a message about the first
+// problem.
+func parseSchedule(value string) (entries []scheduleEntry, problem string) {
+	for text := range strings.SplitSeq(strings.ReplaceAll(value, "\n", ";"), ";") {
+		if strings.TrimSpace(text) == "" {
 			continue
 		}
-		one, complaint := parseScheduled(strings.Fields(entry))
-		if complaint != "" {
-			return nil, strconv.Quote(strings.TrimSpace(entry)) + ": " + complaint
+		entry, problem := parseScheduleEntry(strings.Fields(text))
+		if problem != "" {
+			return nil, strconv.Quote(strings.TrimSpace(text)) + ": " + problem
 		}
-		if slices.ContainsFunc(list, func(other scheduled) bool { return other.name() == one.name() }) {
-			return nil, strconv.Quote(strings.TrimSpace(entry)) + ": there is another entry for the same time; keep one of the two"
+		if slices.ContainsFunc(entries, func(other scheduleEntry) bool { return other.actionName() == entry.actionName() }) {
+			return nil, strconv.Quote(strings.TrimSpace(text)) + ": there is another entry for the same time; keep one of the two"
 		}
-		list = append(list, one)
+		entries = append(entries, entry)
 	}
 	switch {
-	case len(list) > maxScheduledActions:
-		return nil, fmt.Sprintf("AWS takes at most %d scheduled actions for one group, and these are %d", maxScheduledActions, len(list))
-	case len(list) == 0 && value != "":
+	case len(entries) > maxScheduledActions:
+		return nil, fmt.Sprintf("AWS takes at most %d scheduled actions for one group, and these are %d", maxScheduledActions, len(entries))
+	case len(entries) == 0 && value != "":
 		return nil, `there is no entry in it; write entries such as "0 6 * * MON-FRI min=3 max=10", or remove the annotation`
 	}
-	return list, ""
+	return entries, ""
 }
 
-// cronFields is how many fields AWS has in a time: minute, hour, date, month, weekday.
+// cronFields is the number of fields in AWS's cron expressions: minute, hour, day of month, month and day of week.
 const cronFields = 5
 
-func parseScheduled(words []string) (one scheduled, complaint string) {
+// parseScheduleEntry parses the words of one entry: a cron expression, then NAME=VALUE settings. problem is "" if the entry is
+// valid.
+func parseScheduleEntry(words []string) (entry scheduleEntry, problem string) {
 	isSetting := func(w string) bool { return strings.Contains(w, "=") }
-	times := slices.IndexFunc(words, isSetting)
-	if times < 0 {
-		times = len(words)
+	firstSetting := slices.IndexFunc(words, isSetting)
+	if firstSetting < 0 {
+		firstSetting = len(words)
 	}
-	one = scheduled{recurrence: strings.Join(words[:times], " "), sizes: map[string]int{"desired": topology.KeepDesired}}
-	if complaint := checkCron(words[:times]); complaint != "" {
-		return one, complaint
+	entry = scheduleEntry{recurrence: strings.Join(words[:firstSetting], " "), sizes: map[string]int{"desired": topology.KeepDesired}}
+	if problem := checkCron(words[:firstSetting]); problem != "" {
+		return entry, problem
 	}
-	for _, word := range words[times:] {
-		if complaint := one.set(word); complaint != "" {
-			return one, complaint
+	for _, word := range words[firstSetting:] {
+		if problem := entry.parseSetting(word); problem != "" {
+			return entry, problem
 		}
 	}
-	return one, one.check()
+	return entry, entry.checkSizes()
 }
 
 var (
 	cronField = regexp.MustCompile(`^(\*|[0-9A-Za-z]+(-[0-9A-Za-z]+)?)(/[0-9]+)?(,(\*|[0-9A-Za-z]+(-[0-9A-Za-z]+)?)(/[0-9]+)?)*$`)
-	// someDay is where the search for a time that comes begins.
-	someDay = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	// cronReferenceTime is a fixed start for checking that a cron expression matches any date.
+	cronReferenceTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
+// checkCron returns a message if AWS would reject the cron fields or they match no date, and otherwise "".
 func checkCron(fields []string) string {
-	const way = `write minute, hour, day of the month, month and day of the week, such as "0 6 * * MON-FRI"`
+	const remedy = `write minute, hour, day of the month, month and day of the week, such as "0 6 * * MON-FRI"`
 	if len(fields) != cronFields {
-		return fmt.Sprintf("the time has %d fields and must have %d; %s", len(fields), cronFields, way)
+		return fmt.Sprintf("the time has %d fields and must have %d; %s", len(fields), cronFields, remedy)
 	}
 	for _, f := range fields {
 		if !cronField.MatchString(f) {
-			return fmt.Sprintf("%q is not a cron field that AWS accepts; %s", f, way)
+			return fmt.Sprintf("%q is not a cron field that AWS accepts; %s", f, remedy)
 		}
 	}
 	schedule, err := cron.ParseStandard(strings.Join(fields, " "))
 	if err != nil {
-		return fmt.Sprintf("the time is wrong: %v; %s", err, way)
+		return fmt.Sprintf("the time is wrong: %v; %s", err, remedy)
 	}
-	if schedule.Next(someDay).IsZero() {
+	if schedule.Next(cronReferenceTime).IsZero() {
 		return "this schedule matches no date; correct the day or the month"
 	}
 	return ""
 }
 
-// set reads one NAME=VALUE.
-func (s *scheduled) set(word string) string {
+// parseSetting stores one NAME=VALUE setting in the entry. It returns a message if the setting is invalid, or else "".
+func (s *scheduleEntry) parseSetting(word string) string {
 	key, value, _ := strings.Cut(word, "=")
 	switch key {
 	case "tz":
@@ -132,7 +139,7 @@ func (s *scheduled) set(word string) string {
 			return fmt.Sprintf("there is no time zone %q; write a name such as tz=Europe/Berlin, or leave it out for UTC", value)
 		}
 		if value != "UTC" && value != "Etc/UTC" {
-			s.zone = value
+			s.timeZone = value
 		}
 	case "min", "max", "desired":
 		size, err := strconv.ParseInt(value, 10, 32)
@@ -146,17 +153,18 @@ func (s *scheduled) set(word string) string {
 	return ""
 }
 
-func (s scheduled) check() string {
-	least, hasMin := s.sizes["min"]
-	most, hasMax := s.sizes["max"]
+// checkSizes returns a message if min or max is missing, or if the sizes contradict each other. Otherwise it returns "".
+func (s scheduleEntry) checkSizes() string {
+	minSize, hasMin := s.sizes["min"]
+	maxSize, hasMax := s.sizes["max"]
 	desired := s.sizes["desired"]
 	switch {
 	case !hasMin || !hasMax:
 		return "it needs both min= and max="
-	case least > most:
-		return fmt.Sprintf("min %d is above max %d", least, most)
-	case desired != topology.KeepDesired && (desired < least || desired > most):
-		return fmt.Sprintf("desired %d is not between min %d and max %d", desired, least, most)
+	case minSize > maxSize:
+		return fmt.Sprintf("min %d is above max %d", minSize, maxSize)
+	case desired != topology.KeepDesired && (desired < minSize || desired > maxSize):
+		return fmt.Sprintf("desired %d is not between min %d and max %d", desired, minSize, maxSize)
 	}
 	return ""
 }

@@ -34,7 +34,7 @@ func TestAScheduleIsRefusedWithASentence(t *testing.T) {
 		strings.Repeat("0 6 * * 1 min=1 max=2;", 2):                      "another entry for the same time",
 		manyTimes(126): "AWS takes at most 125 scheduled actions for one group, and these are 126",
 	} {
-		if got := isScalingSchedule(manifest{}, schedule); !strings.Contains(got, want) {
+		if got := validateScalingSchedule(manifest{}, schedule); !strings.Contains(got, want) {
 			t.Errorf("%.80q: want %q, got %q", schedule, want, got)
 		}
 	}
@@ -84,7 +84,7 @@ func TestOnlyGroupsThatScaleAreMarked(t *testing.T) {
 
 func TestACPUTargetIsAPercentage(t *testing.T) {
 	for value, good := range map[string]bool{"60": true, "0.5": true, "100": true, "0": false, "-1": false, "100.1": false, "60%": false, "": false, "NaN": false} {
-		if got := isCPUTarget(manifest{}, value) == ""; got != good {
+		if got := validateCPUTarget(manifest{}, value) == ""; got != good {
 			t.Errorf("%q is taken: %t", value, got)
 		}
 	}

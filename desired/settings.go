@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Settings are the part of a cluster's manifests that health checks and repairs need: how to reach the cluster, and how
-// its instances may be replaced. They are stored as JSON, so that both go on without Git, kops or valid manifests.
+// Settings are the part of a cluster's manifests that health checks and repairs need: how to reach the cluster, and how its
+// instances may be replaced. They are stored as JSON, so that checks and repairs continue without Git, kops or valid manifests.
 type Settings struct {
 	Name              string `json:"name"`
 	Region            string `json:"region"`
@@ -19,10 +19,10 @@ type Settings struct {
 	KeyStore          string `json:"keyStore,omitempty"`
 	SecretStore       string `json:"secretStore,omitempty"`
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// KopsVersion is the kops that the manifests were applied with. It comes from a plan, so [Cluster.Settings] has none.
+	// KopsVersion is the kops version that the manifests were applied with. A plan sets it; [Cluster.Settings] does not.
 	KopsVersion string `json:"kopsVersion,omitempty"`
 	APIEndpoint
-	// PreviousAPI is how the API was reached before a change that is still in progress; nil if there is none. It comes from a plan.
+	// PreviousAPI is the API endpoint from before a change that is still in progress, or nil. A plan sets it.
 	PreviousAPI *APIEndpoint `json:"previousAPI,omitempty"`
 	// BackupStores has a URL for each etcd cluster, by name.
 	BackupStores map[string]string `json:"backupStores,omitempty"`
@@ -30,28 +30,28 @@ type Settings struct {
 	VerifyBackups time.Duration `json:"verifyBackups,omitempty"`
 	// Paused is the value of quorate.dev/paused.
 	Paused string `json:"paused,omitempty"`
-	// WaitingRestore is the value of quorate.dev/restore while that restore has not begun. It comes from a plan.
+	// WaitingRestore is the value of quorate.dev/restore while that restore has not started. A plan sets it.
 	WaitingRestore string `json:"waitingRestore,omitempty"`
-	// Confirmations come from a plan, too.
+	// Confirmations is the cluster's record of confirmation IDs. A plan sets it.
 	Confirmations confirm.Record `json:"confirmations,omitzero"`
 	// Stopped is [Policy.Stopped].
 	Stopped bool `json:"stopped,omitempty"`
 	// Etcd is [Policy.Etcd].
 	Etcd EtcdPolicy `json:"etcd,omitzero"`
-	// Images are the pins by Auto Scaling group. They come from a plan, so [Cluster.Settings] has none.
+	// Images has the pinned image of each Auto Scaling group. A plan sets it.
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
-	// UpgradeSteps are the versions of the upgrade steps that lie ahead, by minor version. They come from a plan, too.
+	// UpgradeSteps has the Kubernetes versions of the remaining upgrade steps, by minor version. A plan sets it.
 	UpgradeSteps map[int]string `json:"upgradeSteps,omitempty"`
-	// VolumeSizes has, by ID, the largest size in GiB that each etcd volume had when it was first seen, or that manifests asked for
-	// since. They come from a plan, too.
+	// VolumeSizes has a size in GiB for each etcd volume, by ID: the size it had when it was first seen, or the largest that
+	// the manifests have requested since, whichever is larger. A plan sets it.
 	VolumeSizes map[string]int `json:"volumeSizes,omitempty"`
-	// Digest is that of the manifests, and Rolling the rolling update settings of each group.
+	// Digest is [Cluster.Digest], and Rolling has the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
 	// Annotations are [Cluster.Annotations]. The state store has the rest of the manifests.
 	Annotations map[string]map[string]string `json:"annotations,omitempty"`
-	// Inventory has the names of what the manifests ask for, and of what earlier ones asked for and AWS still has. Only
-	// these are ever deleted. It is set when the settings are saved.
+	// Inventory names the resources that the manifests specify, and those of earlier manifests that still exist on AWS. Quorate
+	// never deletes any other resource. It is set when the settings are saved.
 	Inventory []string `json:"inventory,omitempty"`
 }
 
@@ -64,12 +64,13 @@ type APIEndpoint struct {
 	SSLCertificate    string `json:"sslCertificate,omitempty"`
 }
 
-// Settings extracts them from the manifests.
+// Settings returns the settings that follow from the manifests. Fields that a plan sets are left empty.
 func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
 	s := Settings{
 		Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase, KeyStore: spec.KeyStore, SecretStore: spec.SecretStore,
-		KubernetesVersion: c.KubernetesVersion, APIEndpoint: APIEndpoint{API: c.API}, BackupStores: map[string]string{}, Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
+		KubernetesVersion: c.KubernetesVersion, APIEndpoint: APIEndpoint{API: c.API}, BackupStores: map[string]string{},
+		Paused: c.Policy.Paused, Stopped: c.Policy.Stopped, Digest: c.Digest, Rolling: c.Rolling,
 		Etcd: c.Policy.Etcd,
 	}
 	s.VerifyBackups = c.Policy.VerifyBackups
@@ -83,7 +84,8 @@ func (c Cluster) Settings() Settings {
 	return s
 }
 
-// Cluster is a cluster that can be reached and observed. It has no manifests, so it cannot be rendered or planned.
+// Cluster returns a [Cluster] with enough data to connect to it and observe it. The result has no manifests, so it cannot be
+// rendered or planned.
 func (s Settings) Cluster() Cluster {
 	c := Cluster{
 		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,

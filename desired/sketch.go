@@ -13,11 +13,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// unknownNetwork stands for the range of a VPC that only AWS knows: it is one for tests of networks (RFC 2544).
-const unknownNetwork = "198.18.0.0/15"
+// fallbackNetworkCIDR is the placeholder for the CIDR of an existing VPC if the manifest gives no hint. RFC 2544 reserves this
+// range for benchmarks.
+const fallbackNetworkCIDR = "198.18.0.0/15"
 
-// Sketch is the question to kops before AWS was asked, as if AWS had all that the manifest gives by id. The account is
-// handed in, for a manifest does not say which it is.
+// Sketch returns a request that renders the cluster with kops without access to AWS. It assumes that everything the manifest
+// refers to by ID exists, and uses placeholders for values that only AWS knows. account is the AWS account ID, which manifests
+// do not contain.
 func (c Cluster) Sketch(account string) rendering.Request {
 	m := c.manifest
 	r := rendering.Request{
@@ -31,7 +33,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 	slices.Sort(r.Account.Zones)
 	r.Account.Zones = slices.Compact(r.Account.Zones)
 	if m.Spec.NetworkID != "" {
-		r.Network = m.givenNetwork()
+		r.Network = m.sketchExistingNetwork()
 	}
 	if m.publishesDNS() {
 		zone := m.hostedZone()
@@ -48,33 +50,34 @@ func (c Cluster) Sketch(account string) rendering.Request {
 		if g.Spec.Image == "" {
 			continue
 		}
-		if _, listed := listedType(g); listed || r.Images[g.Spec.Image].ID == "" {
+		if _, listed := firstListedType(g); listed || r.Images[g.Spec.Image].ID == "" {
 			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: m.guessArchitecture(g)}
 		}
 	}
 	return r
 }
 
-// StateStore is the URL that the cluster's folder is in, as in kops's --state.
+// StateStore returns the URL of the state store that contains the cluster's folder, as for kops's --state.
 func (c Cluster) StateStore() string {
 	base := strings.TrimRight(c.ConfigBase, "/")
-	if strings.HasSuffix(base, "://"+c.Name) { // a bucket of the cluster's name: kops would take "s3:/" for a local path
+	if strings.HasSuffix(base, "://"+c.Name) { // a bucket named after the cluster; kops would read "s3:/" as a local path
 		return base
 	}
 	return strings.TrimSuffix(base, "/"+c.Name)
 }
 
-// givenNetwork makes up the ranges that the manifest leaves to AWS.
-func (m manifest) givenNetwork() rendering.Network {
-	whole := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
-	network := rendering.Network{ID: m.Spec.NetworkID, CIDR: whole}
-	free := parts(whole)
+// sketchExistingNetwork describes the existing VPC and subnets that the manifest refers to by ID. It makes up the CIDRs that
+// the manifest omits, avoiding those of the other subnets.
+func (m manifest) sketchExistingNetwork() rendering.Network {
+	vpcCIDR := cmp.Or(m.Spec.NetworkCIDR, m.placeholderNetwork())
+	network := rendering.Network{ID: m.Spec.NetworkID, CIDR: vpcCIDR}
+	free := splitCIDR(vpcCIDR)
 	for _, s := range m.Spec.Subnets {
 		if s.ID == "" {
 			continue
 		}
 		for s.CIDR == "" && len(free) > 0 {
-			if !slices.ContainsFunc(m.Spec.Subnets, func(other kopsspec.Subnet) bool { return parseRange(other.CIDR).Overlaps(free[0]) }) {
+			if !slices.ContainsFunc(m.Spec.Subnets, func(other kopsspec.Subnet) bool { return parseCIDR(other.CIDR).Overlaps(free[0]) }) {
 				s.CIDR = free[0].String()
 			}
 			free = free[1:]
@@ -84,30 +87,31 @@ func (m manifest) givenNetwork() rendering.Network {
 	return network
 }
 
-// largestVPC is the shortest prefix that AWS gives a range of a VPC.
-const largestVPC = 16
+// minVPCPrefixLength is the prefix length of the largest IPv4 CIDR that AWS allows for a VPC.
+const minVPCPrefixLength = 16
 
-// placeholderNetwork stands for the range of a VPC that is given by id. If every subnet has its range, it is the smallest
-// that holds them: the real one contains it, so what kops has against it is true of the real one, too.
+// placeholderNetwork makes up a CIDR for an existing VPC. If every subnet has a CIDR, it returns the smallest range that
+// contains them. The real CIDR contains that range, so any overlap that kops reports is also true of the real one. If a subnet
+// has no CIDR, it returns a /16 to leave room for it.
 func (m manifest) placeholderNetwork() string {
 	var network netip.Prefix
-	needsRoom := false
+	hasSubnetWithoutCIDR := false
 	for _, s := range m.Spec.Subnets {
-		subnet := parseRange(s.CIDR)
-		needsRoom = needsRoom || s.CIDR == ""
-		if !subnet.Addr().Is4() || slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseRange(text).Overlaps(subnet) }) {
+		subnet := parseCIDR(s.CIDR)
+		hasSubnetWithoutCIDR = hasSubnetWithoutCIDR || s.CIDR == ""
+		if !subnet.Addr().Is4() || slices.ContainsFunc(m.Spec.AdditionalNetworkCIDRs, func(text string) bool { return parseCIDR(text).Overlaps(subnet) }) {
 			continue
 		}
 		network = cmp.Or(network, subnet)
-		for network.Bits() > largestVPC && (network.Bits() > subnet.Bits() || !network.Contains(subnet.Addr())) {
+		for network.Bits() > minVPCPrefixLength && (network.Bits() > subnet.Bits() || !network.Contains(subnet.Addr())) {
 			network = netip.PrefixFrom(network.Addr(), network.Bits()-1).Masked()
 		}
 	}
 	switch {
 	case !network.IsValid():
-		return unknownNetwork
-	case needsRoom:
-		network = netip.PrefixFrom(network.Addr(), largestVPC)
+		return fallbackNetworkCIDR
+	case hasSubnetWithoutCIDR:
+		network = netip.PrefixFrom(network.Addr(), minVPCPrefixLength)
 	}
 	return network.Masked().String()
 }
@@ -121,37 +125,38 @@ func (c Cluster) HidePlaceholders(text string) string {
 	if m.Spec.NetworkID == "" {
 		return text
 	}
-	network := m.givenNetwork()
-	written := ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
-	whole := parseRange(network.CIDR)
+	network := m.sketchExistingNetwork()
+	inManifests := ipv4Range.FindAllString(strings.Join(c.Documents(), "\n"), -1)
+	vpcCIDR := parseCIDR(network.CIDR)
 	return ipv4Range.ReplaceAllStringFunc(text, func(found string) string {
-		derived := m.Spec.NetworkCIDR == "" && whole.Overlaps(parseRange(found)) && whole.Bits() <= parseRange(found).Bits()
-		if !slices.Contains(written, found) && (derived || slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })) {
+		isDerived := m.Spec.NetworkCIDR == "" && vpcCIDR.Overlaps(parseCIDR(found)) && vpcCIDR.Bits() <= parseCIDR(found).Bits()
+		isSubnet := slices.ContainsFunc(network.Subnets, func(s rendering.Subnet) bool { return s.CIDR == found })
+		if !slices.Contains(inManifests, found) && (isDerived || isSubnet) {
 			return "(read from AWS)"
 		}
 		return found
 	})
 }
 
-// parts cuts an IPv4 range into 64 equal ones; one that is too small gives none.
-func parts(whole string) []netip.Prefix {
-	p := parseRange(whole)
+// splitCIDR splits an IPv4 CIDR into 64 equal parts. It returns nil if the CIDR is invalid, IPv6 or too small.
+func splitCIDR(cidr string) []netip.Prefix {
+	p := parseCIDR(cidr)
 	bits := p.Bits() + 6
 	if !p.IsValid() || !p.Addr().Is4() || bits > 32 {
 		return nil
 	}
 	first := p.Masked().Addr().As4()
-	var all []netip.Prefix
+	var parts []netip.Prefix
 	for i := range uint32(64) {
 		var address [4]byte
 		binary.BigEndian.PutUint32(address[:], binary.BigEndian.Uint32(first[:])+i<<(32-bits))
-		all = append(all, netip.PrefixFrom(netip.AddrFrom4(address), bits))
+		parts = append(parts, netip.PrefixFrom(netip.AddrFrom4(address), bits))
 	}
-	return all
+	return parts
 }
 
-// parseRange is invalid for a text that is no range, as kops tells.
-func parseRange(text string) netip.Prefix {
+// parseCIDR returns an invalid prefix if text is not a CIDR. kops reports such values.
+func parseCIDR(text string) netip.Prefix {
 	p, _ := netip.ParsePrefix(text)
 	return p
 }

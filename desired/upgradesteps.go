@@ -10,10 +10,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// upgradeStepVersions names the versions to go through, such as "1.32.9,1.33.5".
+// upgradeStepVersions is the annotation with the intermediate versions of an upgrade, such as "1.32.9,1.33.5".
 const upgradeStepVersions = "upgrade-steps"
 
-// upgradeSteps are the versions of the annotation below the wanted minor version.
+// upgradeSteps returns the versions in quorate.dev/upgrade-steps, by minor version. It keeps only those below the minor version
+// of spec.kubernetesVersion.
 func (m manifest) upgradeSteps() map[int]string {
 	upgradeSteps, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
 	wanted, _ := topology.Minor(m.Spec.KubernetesVersion)
@@ -21,27 +22,28 @@ func (m manifest) upgradeSteps() map[int]string {
 	return upgradeSteps
 }
 
-func isUpgradeSteps(m manifest, value string) string {
-	upgradeSteps, complaint := parseUpgradeSteps(value)
-	wanted, known := topology.Minor(m.Spec.KubernetesVersion)
+func validateUpgradeSteps(m manifest, value string) string {
+	upgradeSteps, problem := parseUpgradeSteps(value)
+	targetMinor, known := topology.Minor(m.Spec.KubernetesVersion)
 	for _, minor := range slices.Sorted(maps.Keys(upgradeSteps)) {
-		if known && minor >= wanted {
+		if known && minor >= targetMinor {
 			return fmt.Sprintf("%s is not on the way to %s; write versions of older minor versions only", upgradeSteps[minor], m.Spec.KubernetesVersion)
 		}
 	}
-	return complaint
+	return problem
 }
 
-// parseUpgradeSteps reads versions by their minor version, up to the first that is wrong.
-func parseUpgradeSteps(value string) (upgradeSteps map[int]string, complaint string) {
+// parseUpgradeSteps parses a comma-separated list of versions into a map by minor version. At the first invalid or duplicate
+// entry it stops, and returns the earlier entries with a message.
+func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem string) {
 	upgradeSteps = map[int]string{}
 	for text := range strings.SplitSeq(value, ",") {
 		text = strings.TrimSpace(text)
 		minor, ok := topology.Minor(text)
-		if !ok || !version.MatchString(text) {
+		if !ok || !kubernetesVersionSyntax.MatchString(text) {
 			return upgradeSteps, strconv.Quote(text) + ` is not a Kubernetes version; write such as "1.32.9,1.33.5"`
 		}
-		if other, twice := upgradeSteps[minor]; twice {
+		if other, isDuplicate := upgradeSteps[minor]; isDuplicate {
 			return upgradeSteps, fmt.Sprintf("%s and %s are of one minor version, and an upgrade step has one; remove one of them", other, text)
 		}
 		upgradeSteps[minor] = text
@@ -49,8 +51,8 @@ func parseUpgradeSteps(value string) (upgradeSteps map[int]string, complaint str
 	return upgradeSteps, ""
 }
 
-// At is the cluster as the same manifests would want it with another Kubernetes version, once kops is asked again. If that
-// version has problems there is no such cluster.
+// At returns a copy of the cluster with another Kubernetes version. Its Topology only changes once kops renders it again. If
+// the version is malformed, At returns problems and the cluster must not be used.
 func (c Cluster) At(version string) (Cluster, []Problem) {
 	m := c.manifest
 	m.Spec.KubernetesVersion = version
@@ -60,13 +62,13 @@ func (c Cluster) At(version string) (Cluster, []Problem) {
 	return c, r.problems
 }
 
-// Channel is spec.channel as the manifest writes it; empty for kops's default.
+// Channel returns spec.channel, or "" if the manifest uses kops's default.
 func (c Cluster) Channel() string {
 	name, _ := c.manifest.Raw["channel"].(string)
 	return name
 }
 
-// VersionProblem is an error at the cluster's spec.kubernetesVersion.
+// VersionProblem returns an error at the cluster's spec.kubernetesVersion.
 func (c Cluster) VersionProblem(message string) Problem {
 	return c.manifest.Source.Problem(Error, "spec.kubernetesVersion", message)
 }

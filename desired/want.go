@@ -8,29 +8,31 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Want is the cluster with what kops makes of it on AWS, and with what only Quorate has beside that: records that kops
-// writes on its way, alarms, scaling, and the tags by which these are found again.
-func (c Cluster) Want(made topology.Topology) (Cluster, error) {
+// Want returns the cluster with its Topology set. The topology has the resources that kops rendered, plus those that Quorate
+// adds: the DNS records and zone associations that kops creates as a side effect, alarms, scaling policies and scheduled
+// actions. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
+func (c Cluster) Want(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
-	for _, r := range made.All() {
+	for _, r := range rendered.All() {
 		if n := len(topology.Labels(r)); n > maxTags {
 			return c, fmt.Errorf("%s would have %d tags, and AWS takes %d; remove some of cloudLabels or nodeLabels", r.Ref(), n, maxTags)
 		}
-		resources = append(resources, m.dress(r))
+		resources = append(resources, m.customizeResource(r))
 	}
-	resources = slices.Concat(resources, m.dnsRecords(made), m.zoneAssociations(), m.scalingPolicies(), m.scheduledActions(), m.alarms(made))
+	resources = slices.Concat(resources, m.dnsRecords(rendered), m.zoneAssociations(), m.scalingPolicies(), m.scheduledActions(), m.buildAlarms(rendered))
 	var err error
 	c.Topology, err = topology.New(resources...)
 	return c, err
 }
 
-// dress adds to a resource of kops's what kops does not mind.
-func (m manifest) dress(r topology.Resource) topology.Resource {
+// customizeResource adds Quorate's own settings to a resource that kops rendered: the network plugin to the control plane's
+// security group, the pinned image to a launch template, and the tags for alarms and scaling to an Auto Scaling group.
+func (m manifest) customizeResource(r topology.Resource) topology.Resource {
 	switch typed := r.(type) {
 	case topology.SecurityGroup:
-		if typed.Name == m.qualified("masters") {
-			typed.Network = m.plugin()
+		if typed.Name == m.qualifiedName("masters") {
+			typed.Network = m.networkPlugin()
 		}
 		return typed
 	case topology.LaunchTemplate:
@@ -39,7 +41,7 @@ func (m manifest) dress(r topology.Resource) topology.Resource {
 	case topology.AutoScalingGroup:
 		for _, g := range m.groups {
 			if m.groupRef(g) == typed.Ref() {
-				typed.Tags = m.markWatched(g, markScaled(g, typed.Tags))
+				typed.Tags = m.withAlarmsTag(g, withScalingTag(g, typed.Tags))
 			}
 		}
 		return typed

@@ -6,7 +6,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// zoneAssociations let the instances see the private zone that their names are in.
+// zoneAssociations associates the cluster's VPC with its hosted zone if the zone is private, so that instances can resolve the
+// cluster's names.
 func (m manifest) zoneAssociations() []topology.Resource {
 	if zone := m.hostedZone(); m.publishesDNS() && zone.Private {
 		return []topology.Resource{topology.ZoneAssociation{Zone: zone, VPC: topology.Ref{Kind: topology.KindVPC, Name: cmp.Or(m.Spec.NetworkID, m.Name())}, Ownership: topology.Owned}}

@@ -10,12 +10,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// OnlyAdds reports that a change of the plan leaves everything that is there as it is: it creates a resource, or adds tags,
-// list items or capacity. A change that overwrites a value does not count. Files of the state store may be rewritten, unless
-// that replaces nodes.
+// OnlyAdds reports whether change c leaves everything that exists untouched: it creates a resource, or adds tags, list items or
+// capacity. Overwriting a value does not count as adding. The exception is a state store file, which may be rewritten as long
+// as that replaces no nodes.
 func (p Plan) OnlyAdds(c Change) bool {
 	switch {
-	case p.RiskOf(c) > RiskInPlace: // every roll is
+	case p.RiskOf(c) > RiskInPlace: // this includes every rolling update
 		return false
 	case c.Effect == Create, c.Effect == InPlace && c.Ref.Kind == topology.KindStoreFile:
 		return true
@@ -23,24 +23,25 @@ func (p Plan) OnlyAdds(c Change) bool {
 	return c.Effect == InPlace && !slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return !f.onlyAdds() })
 }
 
-// capacities are the fields of which a higher value takes nothing away.
-var capacities = []string{"min", "max", "sizeGiB", "iops", "throughput"}
+// capacityFields are the numeric fields in which an increase only adds capacity.
+var capacityFields = []string{"min", "max", "sizeGiB", "iops", "throughput"}
 
+// onlyAdds reports whether the change sets a field that was unset, increases a capacity, or extends a JSON value.
 func (f FieldChange) onlyAdds() bool {
 	if f.Have == "" {
 		return !strings.HasPrefix(f.Path, "permissionsBoundary") // a boundary takes permissions away
 	}
-	if slices.Contains(capacities, f.Path) {
+	if slices.Contains(capacityFields, f.Path) {
 		want, wantErr := strconv.Atoi(f.Want)
 		have, haveErr := strconv.Atoi(f.Have)
 		return wantErr == nil && haveErr == nil && want > have
 	}
 	var want, have any
-	return json.Unmarshal([]byte(f.Want), &want) == nil && json.Unmarshal([]byte(f.Have), &have) == nil && includes(want, have)
+	return json.Unmarshal([]byte(f.Want), &want) == nil && json.Unmarshal([]byte(f.Have), &have) == nil && containsJSON(want, have)
 }
 
-// includes compares decoded JSON: want has every field and every list item of have.
-func includes(want, have any) bool {
+// containsJSON reports whether the decoded JSON value want has every field and every list item of have.
+func containsJSON(want, have any) bool {
 	switch have := have.(type) {
 	case nil:
 		return true
@@ -52,7 +53,7 @@ func includes(want, have any) bool {
 	case map[string]any:
 		fields, _ := want.(map[string]any)
 		for key, value := range have {
-			if !includes(fields[key], value) {
+			if !containsJSON(fields[key], value) {
 				return false
 			}
 		}

@@ -8,9 +8,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// When kops's channels updates an addon that has needsRollingUpdate, it annotates nodes with kops.k8s.io/needs-update, and
-// later plans replace them. This file predicts that, by the rules in k8s.io/kops/channels/pkg/channels/addon.go.
+// When the kops channels tool updates an addon that sets needsRollingUpdate, it annotates nodes with kops.k8s.io/needs-update,
+// and later plans replace those nodes. This file predicts the replacements, following the rules in
+// k8s.io/kops/channels/pkg/channels/addon.go.
 
+// channelRef refers to the bootstrap channel, the state store file that lists the addons.
 var channelRef = topology.StoreFile{Path: topology.Channel}.Ref()
 
 // A channelEntry is an addon in the bootstrap channel.
@@ -22,8 +24,9 @@ type channelEntry struct {
 	NeedsRollingUpdate string `yaml:"needsRollingUpdate"`
 }
 
-// channelEntries is empty for a file that channels could not read either.
-func channelEntries(r topology.Resource) []channelEntry {
+// parseChannelEntries returns the addons in a bootstrap channel file. It returns nil for invalid YAML, which the kops channels
+// tool could not read either.
+func parseChannelEntries(r topology.Resource) []channelEntry {
 	file, _ := r.(topology.StoreFile)
 	var channel struct {
 		Spec struct{ Addons []channelEntry }
@@ -39,7 +42,7 @@ func channelEntries(r topology.Resource) []channelEntry {
 func AddonHashes(t topology.Topology) map[string]string {
 	channel, _ := t.Get(channelRef)
 	hashes := map[string]string{}
-	for _, addon := range channelEntries(channel) {
+	for _, addon := range parseChannelEntries(channel) {
 		if addon.Namespace == "" || addon.Namespace == "kube-system" {
 			hashes[addon.Name] = addon.ManifestHash
 		}
@@ -47,43 +50,45 @@ func AddonHashes(t topology.Topology) map[string]string {
 	return hashes
 }
 
-// rollingAddons are those that a change of the channel updates, and that then mark nodes. A first installation marks none.
-func rollingAddons(c Change) []channelEntry {
-	installed := channelEntries(c.Have)
-	return slices.DeleteFunc(channelEntries(c.Want), func(want channelEntry) bool {
-		updates := func(have channelEntry) bool {
+// addonsNeedingRoll returns the addons that a change to the bootstrap channel updates and that set needsRollingUpdate. Newly
+// installed addons are left out, because a first installation marks no nodes.
+func addonsNeedingRoll(c Change) []channelEntry {
+	installed := parseChannelEntries(c.Have)
+	return slices.DeleteFunc(parseChannelEntries(c.Want), func(want channelEntry) bool {
+		isPreviousVersion := func(have channelEntry) bool {
 			return have.Name == want.Name && (have.ID != want.ID || have.ManifestHash != want.ManifestHash)
 		}
-		return want.NeedsRollingUpdate == "" || !slices.ContainsFunc(installed, updates)
+		return want.NeedsRollingUpdate == "" || !slices.ContainsFunc(installed, isPreviousVersion)
 	})
 }
 
-// nodeRoleTag begins the tags of a group from which kops-controller takes the role labels of its nodes.
-const nodeRoleTag = "k8s.io/cluster-autoscaler/node-template/label/node-role.kubernetes.io/"
+// nodeRoleTagPrefix is the prefix of the Auto Scaling group tags from which kops-controller derives the role labels of nodes.
+const nodeRoleTagPrefix = "k8s.io/cluster-autoscaler/node-template/label/node-role.kubernetes.io/"
 
-// marks reports whether the addon marks the nodes of a group. "control-plane" selects the label "master", which kops no longer
-// sets itself: so an update of kops-controller marks nothing, unless nodeLabels add it.
-func (e channelEntry) marks(group topology.AutoScalingGroup) bool {
-	labeled := func(role string) bool {
-		value, has := group.Tags[nodeRoleTag+role]
+// marksNodesOf reports whether an update of the addon marks the nodes of the group for replacement. The value "control-plane"
+// selects the label "master", which kops no longer sets. An update of kops-controller therefore marks no node, unless
+// nodeLabels adds that label.
+func (e channelEntry) marksNodesOf(group topology.AutoScalingGroup) bool {
+	hasRoleLabel := func(role string) bool {
+		value, has := group.Tags[nodeRoleTagPrefix+role]
 		return has && value == ""
 	}
 	switch e.NeedsRollingUpdate {
 	case "control-plane":
-		return labeled("master")
+		return hasRoleLabel("master")
 	case "workers":
-		return group.Role == topology.Worker || labeled("node")
+		return group.Role == topology.Worker || hasRoleLabel("node")
 	}
 	return group.Role != topology.Bastion // bastions are not nodes
 }
 
-// predictAddonRolls returns the changes of groups as they will be once the plan's addons have marked nodes, where that
-// replaces more instances than the plan does.
+// predictAddonRolls returns the rolling updates that will be planned once the plan's addon updates have marked nodes. It
+// returns only those that replace more instances than the plan already does.
 func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances []topology.Instance) []Change {
 	p.markedByAddon = map[string]string{}
-	for _, addon := range rollingAddons(plan.Change(channelRef)) {
+	for _, addon := range addonsNeedingRoll(plan.Change(channelRef)) {
 		for _, m := range instances {
-			if group, found := topology.Find[topology.AutoScalingGroup](have, m.Group); found && !m.Warm() && addon.marks(group) {
+			if group, found := topology.Find[topology.AutoScalingGroup](have, m.Group); found && !m.Warm() && addon.marksNodesOf(group) {
 				p.markedByAddon[m.ID] = "running before the update of addon " + addon.Name + " (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
 			}
 		}
@@ -91,18 +96,18 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 	if len(p.markedByAddon) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(p.compare(have, instances).Changes, func(c Change) bool {
+	return slices.DeleteFunc(p.buildPlan(have, instances).Changes, func(c Change) bool {
 		return c.Effect != Roll || len(c.Old) <= len(plan.Change(c.Ref).Old)
 	})
 }
 
 // HasAddonRolls reports whether the plan's addon updates will replace instances that the plan itself does not.
 func (p Plan) HasAddonRolls() bool {
-	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace // the drift policy can take the channel out
+	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace // the drift policy can remove the channel's change from the plan
 }
 
-// WithAddonRolls returns the plan with the rollouts that its addon updates will cause. It is for showing and for judging risk,
-// and is never applied: the nodes are replaced by later plans, once the addon has marked them.
+// WithAddonRolls returns the plan with the rollouts that its addon updates will cause. The result is for display and risk
+// assessment only, and is never applied: later plans replace the nodes, once the addon has marked them.
 func (p Plan) WithAddonRolls() Plan {
 	if !p.HasAddonRolls() {
 		return p
@@ -119,12 +124,12 @@ func (p Plan) WithAddonRolls() Plan {
 	return p
 }
 
-// addonRisk is that of the rollouts which a change causes by updating addons.
+// addonRisk returns the highest risk among the rollouts that c causes by updating addons.
 func (p Plan) addonRisk(c Change) Risk {
 	risk := RiskNothing
 	if c.Ref == channelRef && c.Effect == InPlace {
 		for _, roll := range p.addonRolls {
-			risk = max(risk, roll.risk(true))
+			risk = max(risk, roll.baseRisk(true))
 		}
 	}
 	return risk

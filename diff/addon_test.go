@@ -47,7 +47,7 @@ func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
 		"another id":                    {channelWith("cilium", "v2", "aa", "all"), nil, all, RiskQuorum},
 		"workers":                       {channelWith("cilium", "v1", "bb", "workers"), nil, all[2:], RiskRolling},
 		"control-plane selects no node": {channelWith("cilium", "v1", "bb", "control-plane"), nil, nil, RiskInPlace},
-		"unless it has the old label":   {channelWith("cilium", "v1", "bb", "control-plane"), topology.Tags{nodeRoleTag + "master": ""}, all[1:2], RiskQuorum},
+		"unless it has the old label":   {channelWith("cilium", "v1", "bb", "control-plane"), topology.Tags{nodeRoleTagPrefix + "master": ""}, all[1:2], RiskQuorum},
 		"no needsRollingUpdate":         {channelWith("cilium", "v1", "bb", ""), nil, nil, RiskInPlace},
 		"the same version":              {channelWith("cilium", "v1", "aa", "workers"), nil, nil, RiskInPlace},
 		"a first installation":          {channelWith("calico", "v1", "bb", "all"), nil, nil, RiskInPlace},

@@ -1,8 +1,8 @@
 package diff
 
-// alarmFields are all set by one call, which the alarm survives.
-var alarmFields = []field{
-	on(InPlace, "description", "watches", "loadBalancer", "namespace", "metric", "statistic", "comparison", "threshold", "period",
+// One API call updates all of these fields without recreating the alarm.
+var alarmFields = []fieldComparator{
+	compareFields(InPlace, "description", "watches", "loadBalancer", "namespace", "metric", "statistic", "comparison", "threshold", "period",
 		"periods", "datapoints", "missingData", "alarmActions", "okActions", "noDataActions", "enabled"),
 	missingTags,
 }

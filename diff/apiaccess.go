@@ -10,30 +10,31 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// The ports of the API's load balancer.
+// The ports of the Kubernetes API's load balancer.
 const (
 	apiPort            = 443
 	apiPassthroughPort = 8443
 	kopsControllerPort = 3988
 )
 
-// The settings of the cluster file that decide how the API is reached.
+// The settings in the completed cluster spec that determine how the Kubernetes API is reached.
 const (
 	certificateSetting = "spec.api.loadBalancer.sslCertificate"
 	dnsTypeSetting     = "spec.topology.dns.type"
 	dnsProviderSetting = "spec.externalDns.provider"
 )
 
-// apiAccess is how nodes and clients reach the Kubernetes API.
+// apiAccess describes how nodes and clients reach the Kubernetes API.
 type apiAccess struct {
 	cluster, dnsType, dnsProvider string
-	// certificate is that of the load balancer, which then terminates TLS at port 443.
+	// certificate is the load balancer's certificate, if any. With a certificate, the load balancer terminates TLS on port 443.
 	certificate string
 	// workersUseBalancer is false if workers connect to the addresses of the control-plane nodes.
 	workersUseBalancer bool
 }
 
-// readAPIAccess reports false if the cluster file is missing or damaged.
+// readAPIAccess extracts the API access settings from the completed cluster spec. It returns false if that file is missing or
+// invalid.
 func readAPIAccess(t topology.Topology) (apiAccess, bool) {
 	file, found := topology.Find[topology.StoreFile](t, topology.StoreFile{Path: clusterFile}.Ref())
 	var cluster struct {
@@ -52,7 +53,8 @@ func readAPIAccess(t topology.Topology) (apiAccess, bool) {
 	if !found || yaml.Unmarshal([]byte(file.Content), &cluster) != nil {
 		return apiAccess{}, false
 	}
-	// Whether the workers of a gossip cluster use the load balancer depends on the kops version. The listener tells.
+	// Whether the workers of a gossip cluster use the load balancer depends on the kops version. They do if it has a listener
+	// for kops-controller.
 	servesWorkers := slices.ContainsFunc(topology.Of[topology.Listener](t), func(l topology.Listener) bool { return l.Port == kopsControllerPort })
 	return apiAccess{
 		cluster:            cluster.Metadata.Name,
@@ -70,17 +72,19 @@ func (a apiAccess) updatesRecords() bool {
 
 func (a apiAccess) usesPrivateZone() bool { return a.dnsType == "Private" }
 
-// blocksWorkers reports that TLS is terminated before the client certificates of kubelets reach an API server.
+// blocksWorkers reports whether workers cannot authenticate, because the load balancer terminates TLS before their kubelet
+// client certificates reach an API server.
 func (a apiAccess) blocksWorkers() bool { return a.certificate != "" && a.workersUseBalancer }
 
-// classifyAPIAccess puts the settings by which someone loses the API first among the fields of the cluster file, each with its reason.
+// classifyAPIAccess finds the settings in a change to the completed cluster spec that cut nodes or clients off from the
+// Kubernetes API. It gives each a reason and moves it to the front of c.Fields. Changes to other resources are left alone.
 func (p Policy) classifyAPIAccess(c *Change) {
 	if c.Ref != (topology.StoreFile{Path: clusterFile}).Ref() || len(c.Fields) == 0 {
 		return
 	}
-	want, wantRead := readAPIAccess(p.want)
-	have, haveRead := readAPIAccess(p.have)
-	if !wantRead || !haveRead {
+	want, wantOK := readAPIAccess(p.want)
+	have, haveOK := readAPIAccess(p.have)
+	if !wantOK || !haveOK {
 		return
 	}
 	for _, classified := range slices.Concat(p.classifyDNSChange(want, have), classifyCertificateChange(want, have)) {
@@ -93,6 +97,8 @@ func newSettingChange(setting, want, have string) FieldChange {
 	return FieldChange{Path: setting, Setting: setting, Have: have, Want: want, Effect: InPlace}
 }
 
+// classifyCertificateChange returns a field change if the API load balancer gains or loses its certificate. The change is
+// forbidden if it would lock the workers out.
 func classifyCertificateChange(want, have apiAccess) []FieldChange {
 	f := newSettingChange(certificateSetting, want.certificate, have.certificate)
 	switch {
@@ -109,8 +115,8 @@ func classifyCertificateChange(want, have apiAccess) []FieldChange {
 	return []FieldChange{f}
 }
 
-// classifyDNSChange finds records that go stale. Removing dns-controller last would not help: new API servers do not ask it for a
-// record, and the workers are replaced after them.
+// classifyDNSChange returns a field change if the new DNS settings leave the API's DNS records stale. Removing dns-controller
+// last would not help: new API servers do not request a record from it, and the workers are replaced after the API servers.
 func (p Policy) classifyDNSChange(want, have apiAccess) []FieldChange {
 	if !have.updatesRecords() {
 		return nil
@@ -123,7 +129,7 @@ func (p Policy) classifyDNSChange(want, have apiAccess) []FieldChange {
 		f.Reason = condition.Of(condition.APIZoneChanged)
 		return []FieldChange{f}
 	}
-	if have.workersUseBalancer { // their record is an alias, which stays
+	if have.workersUseBalancer { // the record that workers use is an alias of the load balancer, and stays valid
 		return nil
 	}
 	if want.dnsType == have.dnsType {
@@ -133,7 +139,8 @@ func (p Policy) classifyDNSChange(want, have apiAccess) []FieldChange {
 	return []FieldChange{f}
 }
 
-// confirmStaleRecord requires a confirmation, because only a person can keep the workers connected during the rollout.
+// confirmStaleRecord allows a change that leaves the DNS record stale only if the user has confirmed it, because the user has
+// to keep the workers connected by hand during the rollout.
 func (p Policy) confirmStaleRecord(record string) (Effect, condition.Condition) {
 	goesStale := condition.Of(condition.APIRecordGoesStale, "record", record)
 	if p.ConfirmNetwork == nil {
@@ -150,7 +157,7 @@ var apiAccessLosses = []condition.Code{
 	condition.APICertificateAdded, condition.APICertificateRemoved, condition.APIRecordGoesStale, condition.APIZoneChanged,
 }
 
-// CutsAPIAccess reports whether nodes or clients lose the Kubernetes API when the field is applied.
+// CutsAPIAccess reports whether nodes or clients lose access to the Kubernetes API when the field change is applied.
 func (f FieldChange) CutsAPIAccess() bool {
 	return f.Effect != Forbid && slices.Contains(apiAccessLosses, f.Reason.Code)
 }

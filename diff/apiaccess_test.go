@@ -83,8 +83,8 @@ func TestAPlanSaysWhoLosesAccessToTheAPI(t *testing.T) {
 func TestAListenerThatStartsOrStopsTerminatingTLSCutsAccess(t *testing.T) {
 	passthrough, terminating := topology.Listener{Port: 443, Protocol: "TCP"}, topology.Listener{Port: 443, Protocol: "TLS"}
 	for code, fields := range map[condition.Code][]FieldChange{
-		condition.APICertificateAdded:   rows[topology.KindListener].compare(terminating, passthrough),
-		condition.APICertificateRemoved: rows[topology.KindListener].compare(passthrough, terminating),
+		condition.APICertificateAdded:   kindRules[topology.KindListener].compare(terminating, passthrough),
+		condition.APICertificateRemoved: kindRules[topology.KindListener].compare(passthrough, terminating),
 	} {
 		if fields[0].Reason.Code != code || !fields[0].CutsAccess() {
 			t.Errorf("want %s, got %+v", code, fields)

@@ -8,26 +8,26 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var autoScalingGroupFields = []field{
-	on(Roll, "launchTemplate", "template"),
-	// They are put right without an instance being replaced; with another template they are written at the
-	// group's turn.
-	by(bootFilesChange),
-	// Instances that run stay what they are; those that come next follow the policy. But see refuseSpotShare.
-	on(InPlace, "mixed"),
-	// The bounds are not compared while a schedule sets them: see setBySchedule.
-	// The desired capacity within them never is: it is no field.
-	on(InPlace, "min", "max"),
-	by(subnetChange),
-	judged("targetGroups", classifyDetachments),
-	by(classicChange),
-	on(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
-	by(warmPoolChange),
+var autoScalingGroupFields = []fieldComparator{
+	compareFields(Roll, "launchTemplate", "template"),
+	// Boot files are corrected without replacing instances. If the template changes too, they are written when the group rolls.
+	compareWith(bootFilesChange),
+	// A new mixed instances policy applies only to instances that are launched later. refuseSpotShare handles the exception.
+	compareFields(InPlace, "mixed"),
+	// min and max are ignored while a scheduled action sets them; see hasScheduledBounds. The desired capacity is never
+	// compared.
+	compareFields(InPlace, "min", "max"),
+	compareWith(subnetChange),
+	classifyField("targetGroups", classifyDetachments),
+	compareWith(classicAttachmentChange),
+	compareFields(InPlace, "metrics", "protectFromScaleIn", "suspendedProcesses", "maxInstanceLifetime", "capacityRebalance", "balancerHealth"),
+	compareWith(warmPoolChange),
 	exactTags,
 }
 
-// OldTemplateCannotJoin reports that no worker of the group's present template can join once the control plane has rolled.
-// kops-controller refuses a node that expects another primary key pair of the cluster's CA.
+// OldTemplateCannotJoin reports whether workers launched from the group's current template can no longer join once the control
+// plane has rolled. That happens when the primary key pair of the cluster CA changes: kops-controller rejects a node that
+// expects a different one.
 func (c Change) OldTemplateCannotJoin() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
@@ -39,7 +39,7 @@ func (c Change) OldTemplateCannotJoin() bool {
 	return before != "" && after != "" && before != after
 }
 
-// classifyDetachments gives a reason to a change that takes a group's instances out of a load balancer.
+// classifyDetachments allows any change to a group's load balancers or target groups. It adds a reason if one is detached.
 func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition) {
 	var names []string
 	for _, ref := range have {
@@ -53,37 +53,39 @@ func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition
 	return InPlace, condition.Of(condition.LoadBalancerDetached, "balancers", strings.Join(names, ", "))
 }
 
-// bootFilesChange refuses a version of Kubernetes that API servers cannot go to.
+// bootFilesChange compares the boot files of a group. If the group runs API servers, it forbids a Kubernetes version that
+// violates the version skew policy.
 func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 	changes := bootChanges(want, have)
-	if reason := stepReason(want.KubernetesVersion, have.KubernetesVersion); reason.Code != "" && len(changes) > 0 && servesAPI(want) {
-		changes[0].Effect, changes[0].Reason = Forbid, reason
+	reason := checkVersionSkew(want.KubernetesVersion, have.KubernetesVersion)
+	if reason.Code != "" && len(changes) > 0 && servesAPI(want) {
+		changes[0].forbid(reason)
 	}
 	return changes
 }
 
-// subnetChange lets workers move between zones, and a control-plane group only
-// between subnets of its own zone, unless its members move: see allowVacatedGroup.
+// subnetChange compares the subnets of a group. Workers may move between zones. A control-plane group may only move between
+// subnets of its own zone, unless its etcd members move too; see allowVacatedGroup.
 func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
-	if want.Role == topology.ControlPlane && text(want.Zones) != text(have.Zones) {
-		return forbid(condition.Of(condition.ControlPlaneMoves), "subnets")(want, have)
+	if want.Role == topology.ControlPlane && formatValue(want.Zones) != formatValue(have.Zones) {
+		return forbidChanges(condition.Of(condition.ControlPlaneMoves), "subnets")(want, have)
 	}
-	return on(InPlace, "subnets")(want, have)
+	return compareFields(InPlace, "subnets")(want, have)
 }
 
-// warmPoolChange makes, changes and removes pools in place: what waits there runs nothing.
+// warmPoolChange compares the warm pool of a group. Every change is in place, because warm instances run no workloads.
 func warmPoolChange(want, have topology.AutoScalingGroup) []FieldChange {
 	w := want.WarmPool
 	h := have.WarmPool
 	if w == h {
 		return nil
 	}
-	return []FieldChange{{Path: "warmPool", Have: poolText(h), Want: poolText(w), Effect: InPlace}}
+	return []FieldChange{{Path: "warmPool", Have: formatWarmPool(h), Want: formatWarmPool(w), Effect: InPlace}}
 }
 
-func poolText(p topology.WarmPool) string {
+func formatWarmPool(p topology.WarmPool) string {
 	if p.IsZero() {
 		return ""
 	}
-	return text(p)
+	return formatValue(p)
 }

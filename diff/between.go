@@ -8,39 +8,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Between plans the way from what AWS has to what is wanted.
-// The instances are checked for one question: which of them are to be replaced, and why.
+// Between returns the plan that turns the actual topology, have, into the desired topology, want. It uses instances to decide
+// which instances to replace, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
 	p.want = want
 	p.have = have
-	plan := p.compare(have, instances)
+	plan := p.buildPlan(have, instances)
 	plan.addonRolls = p.predictAddonRolls(plan, have, instances)
 	return plan
 }
 
-func (p Policy) compare(have topology.Topology, instances []topology.Instance) Plan {
+// buildPlan compares each resource of p.want with its counterpart in have, and then plans what spans several resources:
+// deletions, etcd member replacements and a cluster stop.
+func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance) Plan {
 	var plan Plan
 	var overridden []topology.Ref
 	want := p.want
-	for ref, w := range want.All() {
-		h, found := have.Get(ref)
-		if !found && p.waits(w, have) || found && p.isBlockedTemplate(ref) {
+	for ref, desired := range want.All() {
+		actual, found := have.Get(ref)
+		if p.isPostponed(desired, found, have) {
 			continue
 		}
-		w, managed := p.applyLifecycles(&plan, p.keepUnmanagedEntries(p.keepAsFound(w, h), h), h)
+		desired = p.keepAsFound(desired, actual)
+		desired = p.keepUnmanagedEntries(desired, actual)
+		desired, managed := p.applyLifecycles(&plan, desired, actual)
 		if !managed {
 			overridden = append(overridden, ref)
 			continue
 		}
-		w = spread(p.hold(w, h), h, instances)
-		c, differs := p.changeOf(w, h, found, instances)
-		c.allowRevert(p.UnlaunchedUpgrade)
-		c.refuseSkips(instances)
+		desired = p.keepCurrentTemplate(desired, actual)
+		desired = suspendRebalanceIfNeeded(desired, actual, instances)
+		c, differs := p.diffResource(desired, actual, found, instances)
+		c.allowUnlaunchedRevert(p.UnlaunchedUpgrade)
+		c.refuseVersionSkips(instances)
 		c.refuseSpotShare(instances)
 		c.refuseRename(want, have)
-		if differs && c.excuse(want, have) {
+		if differs && c.dropExpectedDifferences(want, have) {
 			if !p.Stopped {
-				c.shrink(instances)
+				c.planScaleDown(instances)
 			}
 			plan.noteKarpenter(c, instances)
 			plan.Changes = append(plan.Changes, c)
@@ -50,117 +55,146 @@ func (p Policy) compare(have topology.Topology, instances []topology.Instance) P
 	p.planDeletions(&plan, have)
 	p.planMemberReplacements(&plan, have, instances)
 	p.warnOfUnusedOverrides(&plan, have)
-	plan.disband(instances)
+	plan.planGroupDrains(instances)
 	if p.Stopped {
 		plan.planStop(want, have, instances, overridden)
 	}
 	plan.markRevocations(want, instances)
-	plan.explainTakenBack(have)
-	plan.tellUserData(want, have)
+	plan.explainCancelledTeardown(have)
+	plan.describeUserDataChanges(want, have)
 	slices.SortFunc(plan.Changes, func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
-	for _, settings := range p.Rolling {
-		plan.ParallelGroups = max(plan.ParallelGroups, settings.ParallelGroups)
-	}
+	plan.ParallelGroups = p.maxParallelGroups()
 	p.addNotes(&plan, have, instances)
 	return plan
 }
 
-func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
-	plan.noteFollowers(have)
-	p.noteBlocked(plan, have, instances)
-	p.noteDeferred(plan, p.want, have)
-	p.noteLeftToOwner(plan, p.want, instances)
-	p.noteRollsToCome(plan, p.want, instances)
+// isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a blocked
+// group, or it does not exist and its creation is deferred.
+func (p Policy) isPostponed(want topology.Resource, exists bool, have topology.Topology) bool {
+	if exists {
+		return p.isBlockedTemplate(want.Ref())
+	}
+	return p.isCreationDeferred(want, have)
 }
 
-func (p Policy) changeOf(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {
+// maxParallelGroups returns the highest ParallelGroups in the rolling update settings of any group.
+func (p Policy) maxParallelGroups() int {
+	highest := 0
+	for _, settings := range p.Rolling {
+		highest = max(highest, settings.ParallelGroups)
+	}
+	return highest
+}
+
+func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
+	plan.noteUnpinnedGroups(have)
+	p.noteBlocked(plan, have, instances)
+	p.noteDeferred(plan, p.want, have)
+	p.noteManualTerminations(plan, p.want, instances)
+	p.noteScheduledRolls(plan, p.want, instances)
+}
+
+// diffResource returns the change for one desired resource, and whether there is anything to change. found is false if the
+// resource does not exist in AWS.
+func (p Policy) diffResource(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {
 	c := Change{Ref: want.Ref(), Want: want, Have: have}
 	switch {
 	case topology.Owner(want) == topology.Shared:
-		return sharedChange(c, found)
+		return diffSharedResource(c, found)
 	case !found:
 		c.Effect = Create
 		c.Have = nil
 		return c, true
 	}
-	c.Fields = append(p.requestedReplacement(c.Ref), rows[c.Ref.Kind].compare(p.resolveKey(want), have)...)
+	c.Fields = append(p.requestedReplacement(c.Ref), kindRules[c.Ref.Kind].compare(p.resolveKeyAlias(want), have)...)
 	p.confirmNetworkSwitch(c.Fields)
 	p.classifyAPIAccess(&c)
 	if group, ok := want.(topology.AutoScalingGroup); ok && !p.Stopped && !p.isFrozen(group) {
-		c.Old = p.outOfDate(group, instances)
-		if c.Old = append(c.Old, p.expired(c, instances)...); p.leavesToOwner(group, c.Old, instances) {
+		c.Old = p.findOldInstances(group, instances)
+		c.Old = append(c.Old, p.findExpiredInstances(c, instances)...)
+		if p.awaitsManualTermination(group, c.Old, instances) {
 			c.Old = nil
 		}
-		c.Fields = append(c.Fields, oldField(group, c.Old)...)
+		c.Fields = append(c.Fields, oldInstancesChange(group, c.Old)...)
 	}
-	c.settle()
+	c.updateEffect()
 	if group, ok := have.(topology.AutoScalingGroup); ok && c.Effect == Roll {
-		c.Fields = append(c.Fields, followChange(want.(topology.AutoScalingGroup), group)...)
+		c.Fields = append(c.Fields, versionPinChange(want.(topology.AutoScalingGroup), group)...)
 	}
 	return c, c.Effect != None
 }
 
-// excuse takes away the differences of a group that something else than its own fields
-// explains: bounds that a schedule holds, and marks of what is there still. It reports
-// whether any difference is left.
-func (c *Change) excuse(want, have topology.Topology) bool {
+// dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: size bounds that a
+// scheduled action has set, marker tags for scaling policies or alarms that still exist, and tags that a user added. It reports
+// whether any change remains.
+func (c *Change) dropExpectedDifferences(want, have topology.Topology) bool {
 	group, ok := c.Have.(topology.AutoScalingGroup)
 	if !ok || len(c.Fields) == 0 {
 		return true
 	}
-	scheduled := setBySchedule(group, want, have)
-	needed := map[string]bool{
+	scheduled := hasScheduledBounds(group, want, have)
+	markerInUse := map[string]bool{
 		"tags[" + topology.TagScaling + "]": hasScaling(group.Ref(), have),
 		"tags[" + topology.TagAlarms + "]":  len(topology.Of[topology.Alarm](have)) > 0,
 	}
 	template, _ := topology.Find[topology.LaunchTemplate](have, group.LaunchTemplate)
 	c.Fields = slices.DeleteFunc(c.Fields, func(f FieldChange) bool {
-		return scheduled && (f.Path == "min" || f.Path == "max") || f.Want == "" && (needed[f.Path] || strayTag(f.Path, template))
+		isScheduledBound := scheduled && (f.Path == "min" || f.Path == "max")
+		isTagToKeep := f.Want == "" && (markerInUse[f.Path] || isUserAddedTag(f.Path, template))
+		return isScheduledBound || isTagToKeep
 	})
-	c.Effect = None
-	c.Reason = condition.Condition{}
-	c.settle()
+	c.recomputeEffect()
 	return c.Effect != None
 }
 
-// strayTag reports whether an unwanted tag was put on a group by a user: nothing in Kubernetes reads it, and the
-// launch template, which gets all tags of its group, does not have it.
-func strayTag(path string, template topology.LaunchTemplate) bool {
+// isUserAddedTag reports whether path, such as "tags[team]", names a group tag that a user added by hand. Kubernetes does not
+// read such a tag, and it is missing from the launch template, which gets all the tags that the manifests give the group.
+func isUserAddedTag(path string, template topology.LaunchTemplate) bool {
 	key, isTag := strings.CutPrefix(path, "tags[")
 	key = strings.TrimSuffix(key, "]")
-	_, ours := template.Tags[key]
-	return isTag && !ours && !topology.IsSystemTag(key)
+	_, onTemplate := template.Tags[key]
+	return isTag && !onTemplate && !topology.IsSystemTag(key)
 }
 
-// settle takes the strongest effect of the fields, with its sentence.
-func (c *Change) settle() {
+// updateEffect raises c.Effect to the strongest effect among c.Fields, and takes the reason from that field.
+func (c *Change) updateEffect() {
 	for _, f := range c.Fields {
 		if f.Effect > c.Effect {
-			if c.Effect, c.Reason = f.Effect, f.Reason; f.CutsAccess() {
-				c.Reason = condition.Condition{} // it is shown with the field
+			c.Effect = f.Effect
+			c.Reason = f.Reason
+			if f.CutsAccess() {
+				c.Reason = condition.Condition{} // this reason is shown next to the field instead
 			}
 		}
 	}
 }
 
+// recomputeEffect derives c.Effect and c.Reason from c.Fields again. Unlike updateEffect, it can lower the effect.
+func (c *Change) recomputeEffect() {
+	c.Effect = None
+	c.Reason = condition.Condition{}
+	c.updateEffect()
+}
+
+// planDeletions decides for each resource that exists but is no longer desired whether it is deleted or kept.
 func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 	for ref, h := range have.All() {
 		if _, wanted := p.want.Get(ref); !wanted {
-			p.remove(plan, h)
+			p.planDeletion(plan, h)
 		}
 	}
-	plan.keepDeletions(p.Lifecycles, p.unmanagedResources(have))
+	plan.cancelProtectedDeletions(p.Lifecycles, p.unmanagedResources(have))
 	p.deleteWithParents(plan, have)
 	p.listUnmanaged(plan)
 }
 
-// remove plans the deletion of an unwanted resource, unless it is not ours, or there is
-// a reason to refuse that or to keep it.
-func (p Policy) remove(plan *Plan, have topology.Resource) {
+// planDeletion plans the deletion of a resource that is no longer desired. It skips shared resources and unmanaged ones that
+// are to be kept, forbids unsafe deletions, and lists the resource in plan.Kept if there is a reason to keep it.
+func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
 	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
-	refusal := oneWay(have, p.want)
-	why := p.keeps(p.want, have)
-	foreign, keep := p.classifyItem(Item{Ref: c.Ref})
+	refusal := checkDeletion(have, p.want)
+	keepReason := p.keepReason(p.want, have)
+	unmanaged, keep := p.classifyItem(Item{Ref: c.Ref})
 	switch {
 	case topology.Owner(have) == topology.Shared:
 		return
@@ -169,10 +203,10 @@ func (p Policy) remove(plan *Plan, have topology.Resource) {
 		c.Reason = refusal
 	case keep:
 		return
-	case foreign:
+	case unmanaged:
 		c.Reason = condition.Of(condition.UnmanagedRemovalRequested)
-	case why != "":
-		plan.Kept = append(plan.Kept, Kept{c.Ref, why})
+	case keepReason != "":
+		plan.Kept = append(plan.Kept, Kept{c.Ref, keepReason})
 		return
 	}
 	plan.Changes = append(plan.Changes, c)

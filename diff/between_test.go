@@ -131,7 +131,7 @@ func TestWhatADifferenceMeans(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			c, differs := byDefault.changeOf(tc.want, tc.have, true, nil)
+			c, differs := byDefault.diffResource(tc.want, tc.have, true, nil)
 			if c.Effect != tc.effect || differs != (tc.effect != None) {
 				t.Fatalf("effect %s (differs: %t), want %s", c.Effect, differs, tc.effect)
 			}
@@ -222,7 +222,7 @@ func TestAProviderStaysWhileRolesTrustIt(t *testing.T) {
 
 func TestEveryKindHasARow(t *testing.T) {
 	for _, kind := range topology.Kinds() {
-		if _, has := rows[kind]; !has {
+		if _, has := kindRules[kind]; !has {
 			t.Errorf("%s has no row in diff/kinds.go; its table belongs in a file named after the kind", kind)
 		}
 	}
@@ -284,7 +284,7 @@ func TestEveryFieldIsCompared(t *testing.T) {
 			}
 			edited := reflect.New(kind).Elem()
 			fillWith(edited.Field(i), 1)
-			if changes := rows[r.Ref().Kind].compare(edited.Interface().(topology.Resource), r); len(changes) == 0 {
+			if changes := kindRules[r.Ref().Kind].compare(edited.Interface().(topology.Resource), r); len(changes) == 0 {
 				t.Errorf("%s.%s is never compared: add it to the table in diff, or to uncompared with the reason", kind.Name(), field)
 			}
 		}

@@ -6,31 +6,33 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// isFrozen reports whether a group keeps its template and its instances, whatever the manifests say.
+// isFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if
+// its rollout is blocked, if its template has drifted and is left as found, or if it is a bastion of a stopped cluster.
 func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
 	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.AsFound[group.Ref()], TemplatePart) {
 		return true
 	}
-	return p.Stopped && keepsRunning(group)
+	return p.Stopped && staysUpWhenStopped(group)
 }
 
-// isBlockedTemplate reports whether a resource is the launch template of a blocked group. EC2 could launch no new version of it.
+// isBlockedTemplate reports whether ref is the launch template of a group whose image is deregistered. EC2 could not launch
+// instances from a new version of that template.
 func (p Policy) isBlockedTemplate(ref topology.Ref) bool {
 	return ref.Kind == topology.KindLaunchTemplate && p.Blocked[topology.AutoScalingGroup{Name: ref.Name}.Ref()].Code != ""
 }
 
-// noteBlocked lists the blocked groups that would roll otherwise.
+// noteBlocked adds to plan.Blocked, and to the notes, each group that would roll if its image were not deregistered.
 func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.want) {
-		now, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		why := p.Blocked[group.Ref()]
-		if !exists || why.Code == "" {
+		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
+		reason := p.Blocked[group.Ref()]
+		if !exists || reason.Code == "" {
 			continue
 		}
-		outdated := len(p.outOfDate(group, instances)) > 0 && !p.Rolling[group.Ref()].SurgeOnly
-		if outdated || group.Template != now.Template || !slices.Equal(group.BootFiles, now.BootFiles) {
-			plan.Blocked = append(plan.Blocked, why.On(group.Ref()))
-			plan.note(group.Ref(), "its rollout is halted, and its changes are not in this plan, because its image is deregistered")
+		outdated := len(p.findOldInstances(group, instances)) > 0 && !p.Rolling[group.Ref()].SurgeOnly
+		if outdated || group.Template != current.Template || !slices.Equal(group.BootFiles, current.BootFiles) {
+			plan.Blocked = append(plan.Blocked, reason.On(group.Ref()))
+			plan.addNote(group.Ref(), "its rollout is halted, and its changes are not in this plan, because its image is deregistered")
 		}
 	}
 }

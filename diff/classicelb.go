@@ -9,19 +9,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var classicELBFields = []field{
-	// As with [loadBalancerFields], AWS's own name is a detail of making.
-	forbid(condition.Of(condition.ClassicImmutable), "internal"),
-	judged("subnets", onlyMore[topology.Ref](condition.Of(condition.ClassicImmutable))),
-	on(InPlace, "securityGroups"),
-	judged("listeners", samePorts),
-	on(InPlace, "healthCheck", "crossZone", "idleTimeout", "drainingTimeout", "accessLog"),
+var classicELBFields = []fieldComparator{
+	// As in [loadBalancerFields], the AWS name only matters at creation and is not compared.
+	forbidChanges(condition.Of(condition.ClassicImmutable), "internal"),
+	classifyField("subnets", forbidRemovals[topology.Ref](condition.Of(condition.ClassicImmutable))),
+	compareFields(InPlace, "securityGroups"),
+	classifyField("listeners", classifyClassicListeners),
+	compareFields(InPlace, "healthCheck", "crossZone", "idleTimeout", "drainingTimeout", "accessLog"),
 	exactTags,
 }
 
-// samePorts lets ports come and go, and a certificate change. What else is different of a port that stays
-// would need it closed and opened again.
-func samePorts(want, have []topology.ClassicListener) (Effect, condition.Condition) {
+// classifyClassicListeners allows adding and removing listeners, and changing a certificate. It forbids any other change to an
+// existing listener, because the port would have to be closed and reopened.
+func classifyClassicListeners(want, have []topology.ClassicListener) (Effect, condition.Condition) {
 	for _, w := range want {
 		for _, h := range have {
 			w.Certificate = ""
@@ -39,44 +39,46 @@ func samePorts(want, have []topology.ClassicListener) (Effect, condition.Conditi
 	return InPlace, condition.Condition{}
 }
 
-// classicChange compares the Classic load balancers that a group is attached to. An attachment of the
-// cluster's own one that is no longer wanted is no difference of the group: it ends with the load
-// balancer, which stays until another one has taken its place.
-func classicChange(want, have topology.AutoScalingGroup) []FieldChange {
+// classicAttachmentChange compares the Classic load balancers that a group is attached to. It ignores an attachment to the
+// cluster's own Classic load balancer that is no longer desired. That attachment disappears with the load balancer, which is
+// kept until its replacement has taken over.
+func classicAttachmentChange(want, have topology.AutoScalingGroup) []FieldChange {
 	have.ClassicLoadBalancers = slices.DeleteFunc(slices.Clone(have.ClassicLoadBalancers), func(ref topology.Ref) bool {
 		return ref.Kind == topology.KindClassicELB && !slices.Contains(want.ClassicLoadBalancers, ref)
 	})
-	return judged("classicLoadBalancers", classifyDetachments)(want, have)
+	return classifyField("classicLoadBalancers", classifyDetachments)(want, have)
 }
 
-// oneWay refuses to take a load balancer away where its successor could not be reached by the same name, or
-// would be of the older generation; and a control-plane group, whose member would go on counting, and never answer again;
-// and an OIDC provider that roles still trust.
-func oneWay(have topology.Resource, want topology.Topology) condition.Condition {
+// checkDeletion returns the reason why a resource must not be deleted, or the zero condition. It refuses to delete:
+//   - a control-plane group, because its etcd member would still count towards quorum but never respond again
+//   - the API's Classic load balancer, if no DNS record points to the network load balancer that replaces it
+//   - a network load balancer that would be replaced by a Classic one
+//   - an OIDC provider that IAM roles still trust
+func checkDeletion(have topology.Resource, want topology.Topology) condition.Condition {
 	switch have := have.(type) {
 	case topology.AutoScalingGroup:
 		if have.Role == topology.ControlPlane {
-			return condition.Of(condition.EtcdMembersLeave)
+			return condition.Of(condition.EtcdScaleDown)
 		}
 	case topology.ClassicELB:
 		successor := topology.LoadBalancer{Name: have.Name}.Ref()
-		if _, replaced := want.Get(successor); replaced && have.IsAPI() && !named(want, successor) {
-			return condition.Of(condition.ClassicWithoutName)
+		if _, replaced := want.Get(successor); replaced && have.IsAPI() && !hasAliasRecord(want, successor) {
+			return condition.Of(condition.ClassicWithoutDNS)
 		}
 	case topology.LoadBalancer:
 		if _, wanted := want.Get(topology.ClassicELB{Name: have.Name}.Ref()); wanted {
-			return condition.Of(condition.ClassicAgain)
+			return condition.Of(condition.ClassicDeprecated)
 		}
 	case topology.OIDCProvider:
 		trusts := func(r topology.IAMRole) bool { return strings.Contains(r.TrustPolicy, ":"+have.Ref().String()+`"`) }
 		if slices.ContainsFunc(topology.Of[topology.IAMRole](want), trusts) {
-			return condition.Of(condition.ProviderTrusted)
+			return condition.Of(condition.OIDCProviderInUse)
 		}
 	}
 	return condition.Condition{}
 }
 
-// named reports whether a name of the cluster leads to the load balancer.
-func named(want topology.Topology, balancer topology.Ref) bool {
+// hasAliasRecord reports whether a desired DNS record is an alias of the load balancer.
+func hasAliasRecord(want topology.Topology, balancer topology.Ref) bool {
 	return slices.ContainsFunc(topology.Of[topology.DNSRecord](want), func(r topology.DNSRecord) bool { return r.Alias == balancer })
 }

@@ -6,37 +6,40 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// hold lets a deferred group want the template that it has, so that nothing but time makes an instance of
-// it old.
-func (p Policy) hold(want, have topology.Resource) topology.Resource {
+// keepCurrentTemplate returns want with the template and boot files that the group has now, if the group is deferred or frozen.
+// Template changes in the manifests then make none of its instances outdated. Other resources are returned unchanged.
+func (p Policy) keepCurrentTemplate(want, have topology.Resource) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
-	now, there := have.(topology.AutoScalingGroup)
-	if !ok || !there || p.Deferred[group.Ref()] == "" && !p.isFrozen(group) {
+	current, exists := have.(topology.AutoScalingGroup)
+	if !ok || !exists {
 		return want
 	}
-	group.LaunchTemplate = now.LaunchTemplate
-	group.Template = now.Template
-	group.BootFiles = now.BootFiles
+	if p.Deferred[group.Ref()] == "" && !p.isFrozen(group) {
+		return want
+	}
+	group.LaunchTemplate = current.LaunchTemplate
+	group.Template = current.Template
+	group.BootFiles = current.BootFiles
 	group.BootFilesPending = ""
-	group.KubernetesVersion = now.KubernetesVersion
+	group.KubernetesVersion = current.KubernetesVersion
 	return group
 }
 
-// waits reports whether a resource is not made yet: it is a deferred group, or is put on one that is
-// not there either.
-func (p Policy) waits(want topology.Resource, have topology.Topology) bool {
+// isCreationDeferred reports whether a resource must not be created yet: it is a deferred group that does not exist, or it
+// depends on such a group.
+func (p Policy) isCreationDeferred(want topology.Resource, have topology.Topology) bool {
 	return slices.ContainsFunc(append(topology.Needs(want), want.Ref()), func(ref topology.Ref) bool {
-		_, there := have.Get(ref)
-		return p.Deferred[ref] != "" && !there
+		_, exists := have.Get(ref)
+		return p.Deferred[ref] != "" && !exists
 	})
 }
 
-// noteDeferred tells which groups stay as they are for now.
+// noteDeferred adds a note for each group whose template change is deferred.
 func (p Policy) noteDeferred(plan *Plan, want, have topology.Topology) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		now, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-		if why := p.Deferred[group.Ref()]; why != "" && now.Template != group.Template {
-			plan.note(group.Ref(), why)
+		current, _ := topology.Find[topology.AutoScalingGroup](have, group.Ref())
+		if reason := p.Deferred[group.Ref()]; reason != "" && current.Template != group.Template {
+			plan.addNote(group.Ref(), reason)
 		}
 	}
 }

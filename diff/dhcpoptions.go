@@ -2,7 +2,7 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-var dhcpOptionsFields = []field{
-	forbid(condition.Of(condition.DHCPOptionsImmutable), "domainName", "domainNameServers"),
+var dhcpOptionsFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.NotAdoptable, "change", "change the values of a DHCP option set"), "domainName", "domainNameServers"),
 	missingTags,
 }

@@ -10,27 +10,28 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Digest stands for what the plan would change: plans with the same changes have the same one,
-// in whatever order they are listed, and any other change, value or effect gives another. It is
-// 64 hex digits of SHA-256; explanatory texts do not count.
+// Digest returns a SHA-256 hash of the plan's changes, as 64 hex digits. Plans with the same changes have the same digest, in
+// whatever order the changes are listed. Any other change, value or effect gives a different digest. Reasons and notes are not
+// included.
 func (p Plan) Digest() string {
 	changes := slices.SortedFunc(slices.Values(p.Changes), func(a, b Change) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
-	parts := []any{p.Cluster, p.Region, p.ends}
+	parts := []any{p.Cluster, p.Region, p.isTeardown}
 	for _, c := range changes {
 		parts = append(parts, c.Ref.String(), c.Effect, fieldDigests(c.Fields), c.Want)
 	}
 	for _, part := range parts {
 		if err := encoder.Encode(part); err != nil {
-			// Resources are plain values; the text stands for what JSON has no word for.
+			// Resources are plain values, so a value that JSON cannot encode is hashed as text.
 			fmt.Fprintf(sum, "%+v\n", part)
 		}
 	}
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// fieldDigests are the fields with the effect of each, which their JSON leaves out.
+// fieldDigests returns the path, both values and the effect of each field, sorted. The JSON of a FieldChange would omit the
+// effect.
 func fieldDigests(fields []FieldChange) [][4]string {
 	out := [][4]string{}
 	for _, f := range fields {

@@ -37,7 +37,7 @@ func TestTheDigestOfAPlanChangesWithWhatItWouldDoAndNothingElse(t *testing.T) {
 		"a new resource":     {func(p *Plan) { p.Changes[0].Want = topology.VPC{Name: "ha.example.com"} }, false},
 		"a change that went": {func(p *Plan) { p.Changes = p.Changes[:1] }, false},
 		"another cluster":    {func(p *Plan) { p.Cluster = "other.example.com" }, false},
-		"the cluster's end":  {func(p *Plan) { p.ends = true }, false},
+		"the cluster's end":  {func(p *Plan) { p.isTeardown = true }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := digestPlan()

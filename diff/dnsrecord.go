@@ -5,23 +5,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A record changes its target and nothing else. The addresses in a record without one
-// are the dns-controller's, which writes what it finds inside the cluster.
-var dnsRecordFields = []field{
-	judged("alias", stillLeads),
+// Only the alias target of a record is compared. The addresses in a non-alias record belong to dns-controller, which writes
+// them from inside the cluster.
+var dnsRecordFields = []fieldComparator{
+	classifyField("alias", classifyAliasChange),
 }
 
-// stillLeads refuses to let go of a load balancer: the record would point to an unused address, and the
-// dns-controller finds the instances' own only where they were made without a load balancer.
-func stillLeads(want, _ topology.Ref) (Effect, condition.Condition) {
+// classifyAliasChange forbids removing a record's alias to a load balancer. The record would point to an unused address,
+// because dns-controller only publishes the addresses of instances that were launched without a load balancer.
+func classifyAliasChange(want, _ topology.Ref) (Effect, condition.Condition) {
 	if want.IsZero() {
-		return Forbid, condition.Of(condition.NameLeadsNowhere)
+		return Forbid, condition.Of(condition.APINameUnresolved)
 	}
 	return InPlace, condition.Condition{}
 }
 
-// recordKept is why an unwanted record stays as long as its cluster does.
-func recordKept(have topology.Resource) string {
+// recordKeepReason returns the reason to keep a non-alias DNS record for the life of the cluster, or "" for any other resource.
+func recordKeepReason(have topology.Resource) string {
 	if r, ok := have.(topology.DNSRecord); ok && r.Alias.IsZero() {
 		return "the cluster's dns-controller keeps it"
 	}

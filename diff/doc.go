@@ -1,8 +1,9 @@
-// Package diff answers: what would have to change, and what would each change do?
+// Package diff computes the changes that turn a cluster's actual AWS resources into the desired ones, and the effect of each
+// change.
 //
-// [Policy.Between] compares what is wanted with what AWS has, and returns a [Plan]. The file of each kind of resource
-// is a table: it says for each field which [Effect] a difference has. These tables are the policy; start with subnet.go
-// or volume.go.
+// Start with [Policy.Between], which returns a [Plan]. Each resource kind has a file with a table that says which [Effect] a
+// difference in each field has; subnet.go and volume.go are good examples. Throughout the package, "want" is the desired state
+// and "have" is the actual state.
 //
-// Everything here is a pure function: no context, no clock, no client.
+// All functions are pure: they use no context, clock or client.
 package diff

@@ -17,42 +17,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// mostLines is how many differences of a file, or of what a group boots from, are told one by one.
-const mostLines = 6
+// maxListedChanges is how many differences are listed for a file, or for the boot files of a group. The rest are only counted.
+const maxListedChanges = 6
 
-// documentChanges tells how two versions of a file differ, as a reviewer would: by the settings in it. A file
-// that says the same in another form differs all the same, for instances compare bytes.
+// documentChanges compares two versions of a YAML file, and returns one change for each setting that differs. If the files
+// cannot be parsed or differ only in formatting, it returns a single "content" change, because instances compare the files byte
+// by byte.
 func documentChanges(file, want, have string) []FieldChange {
 	if want == have {
 		return nil
 	}
-	c := comparison{file: file}
-	w, wantRead := readDocument(want)
-	h, haveRead := readDocument(have)
-	if wantRead && haveRead {
-		c.secret = strings.HasPrefix(nameOf(w), "Secret ") || strings.HasPrefix(nameOf(h), "Secret ")
-		if c.walk(nil, w, h); len(c.found) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
-			return nil // etcd-manager rewrites it with other white space whenever it creates or restores a cluster
+	c := documentDiff{file: file}
+	w, wantOK := readDocument(want)
+	h, haveOK := readDocument(have)
+	if wantOK && haveOK {
+		c.isSecret = strings.HasPrefix(itemName(w), "Secret ") || strings.HasPrefix(itemName(h), "Secret ")
+		c.diffValues(nil, w, h)
+		if len(c.changes) == 0 && strings.HasSuffix(file, "/control/etcd-cluster-spec") {
+			return nil // etcd-manager reformats this file whenever it creates or restores a cluster
 		}
 	}
-	if len(c.found) == 0 {
-		return []FieldChange{{Path: "content", Have: lengthOf(have), Want: lengthOf(want), Effect: InPlace}}
+	if len(c.changes) == 0 {
+		return []FieldChange{{Path: "content", Have: formatLength(have), Want: formatLength(want), Effect: InPlace}}
 	}
-	if told := slices.DeleteFunc(slices.Clone(c.found), follows); len(told) > 0 {
-		return told
+	if significant := slices.DeleteFunc(slices.Clone(c.changes), isDerivedSetting); len(significant) > 0 {
+		return significant
 	}
-	return c.found
+	return c.changes
 }
 
-// follows says whether a setting only counts or sums up what changed beside it.
-func follows(c FieldChange) bool {
+// isDerivedSetting reports whether a setting is a generation counter or a hash, which only changes because other settings did.
+func isDerivedSetting(c FieldChange) bool {
 	return c.Setting == "metadata.generation" || strings.HasSuffix(c.Setting, ".manifestHash")
 }
 
-func lengthOf(text string) string { return fmt.Sprintf("%d bytes", len(text)) }
+func formatLength(text string) string { return fmt.Sprintf("%d bytes", len(text)) }
 
-// readDocument reads all documents of a file into maps, lists and texts. Several are told apart by what they
-// describe; one alone is itself.
+// readDocument parses a YAML file into maps, slices and strings, and reports whether it is valid. A file with one document
+// yields that document. A file with several yields a slice of them.
 func readDocument(text string) (any, bool) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	var all []any
@@ -64,86 +66,91 @@ func readDocument(text string) (any, bool) {
 			}
 			return all, errors.Is(err, io.EOF)
 		}
-		if doc := plain(&node); doc != "" {
+		if doc := decodeNode(&node); doc != "" {
 			all = append(all, doc)
 		}
 	}
 }
 
-// plain keeps the texts of a document as they are written: 1.10 is no number here.
-func plain(node *yaml.Node) any {
+// decodeNode converts a YAML node into maps, slices and strings. Scalars stay strings, so that version 1.10 does not become
+// 1.1.
+func decodeNode(node *yaml.Node) any {
 	switch node.Kind {
 	case yaml.DocumentNode:
 		if len(node.Content) > 0 {
-			return plain(node.Content[0])
+			return decodeNode(node.Content[0])
 		}
 	case yaml.MappingNode:
 		fields := map[string]any{}
 		for i := 0; i+1 < len(node.Content); i += 2 {
-			fields[node.Content[i].Value] = plain(node.Content[i+1])
+			fields[node.Content[i].Value] = decodeNode(node.Content[i+1])
 		}
 		return fields
 	case yaml.SequenceNode:
 		items := []any{}
 		for _, item := range node.Content {
-			items = append(items, plain(item))
+			items = append(items, decodeNode(item))
 		}
 		return items
 	}
 	return node.Value
 }
 
-// comparison collects the differences of one file.
-type comparison struct {
-	file  string
-	found []FieldChange
-	// secret is set if the file is one Secret. Among several documents its kind is part of each path.
-	secret bool
+// A documentDiff collects the differences between two versions of one file.
+type documentDiff struct {
+	file    string
+	changes []FieldChange
+	// isSecret is set if the file is a single Kubernetes Secret. In a file with several documents, each path includes the kind
+	// instead.
+	isSecret bool
 }
 
-func (c *comparison) walk(at []string, want, have any) {
-	w, wantFields := fieldsOf(want)
-	h, haveFields := fieldsOf(have)
-	if !wantFields || !haveFields {
-		if !same(want, have) {
-			c.add(at, want, have)
+// diffValues recursively compares the values at keyPath, and records a change for each leaf that differs.
+func (c *documentDiff) diffValues(keyPath []string, want, have any) {
+	w, wantHasChildren := namedChildren(want)
+	h, haveHasChildren := namedChildren(have)
+	if !wantHasChildren || !haveHasChildren {
+		if !equalAsText(want, have) {
+			c.addChange(keyPath, want, have)
 		}
 		return
 	}
 	keys := maps.Clone(w)
 	maps.Copy(keys, h)
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		c.walk(append(slices.Clone(at), key), w[key], h[key])
+		c.diffValues(append(slices.Clone(keyPath), key), w[key], h[key])
 	}
 }
 
-func same(want, have any) bool { return fmt.Sprint(want) == fmt.Sprint(have) }
+func equalAsText(want, have any) bool { return fmt.Sprint(want) == fmt.Sprint(have) }
 
-// identities are the fields by which the items of a list are known, so that one more does not change all that
-// follow.
-var identities = []string{"name", "key", "path", "id", "mountPath"}
+// identityKeys are the fields that identify a list item. Items are matched by identity instead of position, so that inserting
+// one does not report all later items as changed.
+var identityKeys = []string{"name", "key", "path", "id", "mountPath"}
 
-// fieldsOf are the parts of a value by name; a list has them if all its items do.
-func fieldsOf(value any) (map[string]any, bool) {
+// namedChildren returns the fields of a map, or the items of a list by name. It returns false for a scalar, an empty list, or a
+// list in which not every item has a unique name.
+func namedChildren(value any) (map[string]any, bool) {
 	if fields, ok := value.(map[string]any); ok {
 		return fields, true
 	}
 	items, _ := value.([]any)
 	named := map[string]any{}
 	for _, item := range items {
-		if name := nameOf(item); name != "" {
+		if name := itemName(item); name != "" {
 			named[name] = item
 		}
 	}
 	return named, len(items) > 0 && len(named) == len(items)
 }
 
-func nameOf(item any) string {
+// itemName returns "KIND NAME" for a Kubernetes object, and otherwise the value of the first of the identityKeys, or "".
+func itemName(item any) string {
 	fields, _ := item.(map[string]any)
 	if metadata, ok := fields["metadata"].(map[string]any); ok {
 		return fmt.Sprintf("%v %v", fields["kind"], metadata["name"])
 	}
-	for _, key := range identities {
+	for _, key := range identityKeys {
 		if name, ok := fields[key].(string); ok {
 			return name
 		}
@@ -151,65 +158,74 @@ func nameOf(item any) string {
 	return ""
 }
 
-func (c *comparison) add(at []string, want, have any) {
+// addChange records that the setting at keyPath differs, with both values formatted for display. Duplicates are dropped.
+func (c *documentDiff) addChange(keyPath []string, want, have any) {
 	w, _ := want.([]any)
 	h, _ := have.([]any)
-	if len(w) > 0 && len(h) > 0 && slices.Contains(at, "args") && !hidden.MatchString(fmt.Sprint(w, h)) {
-		want, have = without(w, h), without(h, w) // of a command line, only the flags that differ
+	isArgList := len(w) > 0 && len(h) > 0 && slices.Contains(keyPath, "args")
+	if isArgList && !secretPattern.MatchString(fmt.Sprint(w, h)) {
+		// Show only the command-line flags that differ.
+		want = subtractItems(w, h)
+		have = subtractItems(h, w)
 	}
-	where := at
-	if c.secret {
-		where = []string{"Secret"}
+	displayPath := keyPath
+	if c.isSecret {
+		displayPath = []string{"Secret"}
 	}
-	change := FieldChange{Setting: strings.Join(at, "."), Have: told(where, have), Want: told(where, want), Effect: InPlace}
-	change.Topic, change.Path = c.name(change.Setting)
+	change := FieldChange{Setting: strings.Join(keyPath, "."), Have: formatSetting(displayPath, have), Want: formatSetting(displayPath, want), Effect: InPlace}
+	change.Topic, change.Path = c.labelSetting(change.Setting)
 	if change.Have == change.Want && change.Have != "" {
 		change.Want += ", changed"
 	}
-	if have, want := pin.ReplaceAllString(change.Have, ""), pin.ReplaceAllString(change.Want, ""); have != want {
-		change.Have = have
-		change.Want = want
+	haveWithoutDigest := imageDigestPattern.ReplaceAllString(change.Have, "")
+	wantWithoutDigest := imageDigestPattern.ReplaceAllString(change.Want, "")
+	if haveWithoutDigest != wantWithoutDigest {
+		change.Have = haveWithoutDigest
+		change.Want = wantWithoutDigest
 	}
-	if len(at) > 0 && at[len(at)-1] == "image" {
-		c.image(&change)
+	if len(keyPath) > 0 && keyPath[len(keyPath)-1] == "image" {
+		c.labelImageTagChange(&change)
 	}
-	if !slices.ContainsFunc(c.found, func(f FieldChange) bool {
+	if !slices.ContainsFunc(c.changes, func(f FieldChange) bool {
 		return f.Path == change.Path && f.Have == change.Have && f.Want == change.Want
 	}) {
-		c.found = append(c.found, change)
+		c.changes = append(c.changes, change)
 	}
 }
 
-// pin is the digest of an image, which is told only if nothing else differs.
-var pin = regexp.MustCompile(`@sha256:[0-9a-f]{64}`)
+// imageDigestPattern matches the digest of a container image. Digests are only shown if nothing else in the value differs.
+var imageDigestPattern = regexp.MustCompile(`@sha256:[0-9a-f]{64}`)
 
-func without(items, others []any) []any {
+func subtractItems(items, others []any) []any {
 	return slices.DeleteFunc(slices.Clone(items), func(item any) bool {
-		return slices.ContainsFunc(others, func(other any) bool { return same(item, other) })
+		return slices.ContainsFunc(others, func(other any) bool { return equalAsText(item, other) })
 	})
 }
 
-// image tells another version of an image by its tag.
-func (c *comparison) image(change *FieldChange) {
+// labelImageTagChange rewrites a change to a new tag of the same container image, so that it shows the component and the two
+// versions instead of the full image names. Other image changes are left alone.
+func (c *documentDiff) labelImageTagChange(change *FieldChange) {
 	repository, from, _ := strings.Cut(path.Base(change.Have), ":")
-	now, to, tagged := strings.Cut(path.Base(change.Want), ":")
-	if !tagged || repository != now || from == to {
+	wantRepository, to, tagged := strings.Cut(path.Base(change.Want), ":")
+	if !tagged || repository != wantRepository || from == to {
 		return
 	}
-	topic, which := subject(c.file)
-	if which != repository {
-		which += " " + repository
+	topic, component := fileTopic(c.file)
+	if component != repository {
+		component += " " + repository
 	}
-	change.Topic, change.Path = cmp.Or(topic, repository), printable.Line(topic+" "+which)
+	change.Topic = cmp.Or(topic, repository)
+	change.Path = printable.Line(topic + " " + component)
 	change.Have = strings.TrimPrefix(from, "v")
 	change.Want = strings.TrimPrefix(to, "v")
 }
 
-// hidden names what may be a secret, as a field or inside of a text.
-var hidden = regexp.MustCompile(`(?i)password|passwd|token|secret|key|credential|privatematerial|user-?data|-----BEGIN|^content$`)
+// secretPattern matches field names and values that may contain a secret.
+var secretPattern = regexp.MustCompile(`(?i)password|passwd|token|secret|key|credential|privatematerial|user-?data|-----BEGIN|^content$`)
 
-// told formats a value for display. What may be a secret is not shown, and of what has parts only how many.
-func told(at []string, value any) string {
+// formatSetting formats the value of the setting at keyPath for display. Possible secrets are hidden. For a map, or a list of
+// anything but strings, only the number of entries is shown.
+func formatSetting(keyPath []string, value any) string {
 	switch value := value.(type) {
 	case nil:
 		return ""
@@ -224,10 +240,11 @@ func told(at []string, value any) string {
 			}
 			texts = append(texts, text)
 		}
-		return told(at, strings.Join(texts, ", "))
+		return formatSetting(keyPath, strings.Join(texts, ", "))
 	case string:
-		address := slices.Contains([]string{keyStore, secretStore}, strings.Join(at, ".")) // of secrets, and none itself
-		if !address && (hidden.MatchString(value) || slices.ContainsFunc(at, hidden.MatchString)) {
+		// These two settings say where secrets are stored, and are not secret themselves.
+		isStoreLocation := slices.Contains([]string{keyStoreSetting, secretStoreSetting}, strings.Join(keyPath, "."))
+		if !isStoreLocation && (secretPattern.MatchString(value) || slices.ContainsFunc(keyPath, secretPattern.MatchString)) {
 			return "(not shown)"
 		}
 		return value
@@ -235,13 +252,13 @@ func told(at []string, value any) string {
 	return fmt.Sprint(value)
 }
 
-const kubernetes = "Kubernetes"
+const kubernetesTopic = "Kubernetes"
 
-// names are what users call the settings that they change most, by how their paths begin in the files that
-// kops writes. A name that stands earlier is told first.
-var names = []struct{ path, name string }{
-	{"KubernetesVersion", kubernetes},
-	{"spec.kubernetesVersion", kubernetes},
+// settingLabels maps path prefixes in the files that kops writes to the names that users know those settings by. Changes are
+// listed in the order of this table.
+var settingLabels = []struct{ path, name string }{
+	{"KubernetesVersion", kubernetesTopic},
+	{"spec.kubernetesVersion", kubernetesTopic},
 	{"KubeletConfig", "kubelet"},
 	{"spec.kubelet", "kubelet"},
 	{"APIServerConfig.KubeAPIServer", "API server"},
@@ -262,21 +279,23 @@ var names = []struct{ path, name string }{
 	{"etcdVersion", "etcd"},
 }
 
-func (c *comparison) name(whole string) (topic, label string) {
-	for _, n := range names {
-		if whole == n.path {
+// labelSetting returns the component that a setting configures, and the label under which the setting is displayed.
+func (c *documentDiff) labelSetting(setting string) (topic, label string) {
+	for _, n := range settingLabels {
+		if setting == n.path {
 			return n.name, n.name
 		}
-		if rest, below := strings.CutPrefix(whole, n.path+"."); below {
+		if rest, below := strings.CutPrefix(setting, n.path+"."); below {
 			return n.name, n.name + " " + rest
 		}
 	}
-	topic, which := subject(c.file)
-	return topic, cmp.Or(printable.Line(topic+" "+which+" "+whole), "content")
+	topic, component := fileTopic(c.file)
+	return topic, cmp.Or(printable.Line(topic+" "+component+" "+setting), "content")
 }
 
-// subject is what a file is about, where its name tells.
-func subject(file string) (topic, which string) {
+// fileTopic derives from the path of a state store file what it configures, such as ("addon", "coredns") or ("etcd", "main").
+// Both results are empty for other files.
+func fileTopic(file string) (topic, component string) {
 	folder, name := path.Split(file)
 	switch {
 	case file == "kops-version.txt":
@@ -291,49 +310,53 @@ func subject(file string) (topic, which string) {
 	return "", ""
 }
 
-// follow are settings that change with others: they are told only if nothing else is.
-var follow = regexp.MustCompile(`^(Assets\b|spec\.addons\..*\.manifestHash$|channelsManifest$)`)
+// derivedSettingPattern matches the settings that change as a consequence of others. They are only listed if nothing else is.
+var derivedSettingPattern = regexp.MustCompile(`^(Assets\b|spec\.addons\..*\.manifestHash$|channelsManifest$)`)
 
-// brief tells the differences that say most, and counts the others. What only repeats another version of
-// Kubernetes is no difference of its own.
-func brief(changes []FieldChange) []FieldChange {
-	version := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetes })
-	repeats := func(f FieldChange) bool {
-		if version < 0 || f.Topic == kubernetes || changes[version].Have == "" {
+// summarizeChanges returns the most important changes, up to maxListedChanges, followed by a count of the rest. It leaves out
+// derived settings and values that merely repeat the new Kubernetes version, unless nothing else would remain.
+func summarizeChanges(changes []FieldChange) []FieldChange {
+	version := slices.IndexFunc(changes, func(f FieldChange) bool { return f.Topic == kubernetesTopic })
+	repeatsVersion := func(f FieldChange) bool {
+		if version < 0 || f.Topic == kubernetesTopic || changes[version].Have == "" {
 			return false
 		}
 		return strings.ReplaceAll(f.Have, changes[version].Have, changes[version].Want) == f.Want
 	}
-	told := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool { return f.Effect == InPlace && (follow.MatchString(f.Setting) || repeats(f)) })
-	if len(told) == 0 {
-		told = slices.Clone(changes)
+	listed := slices.DeleteFunc(slices.Clone(changes), func(f FieldChange) bool {
+		return f.Effect == InPlace && (derivedSettingPattern.MatchString(f.Setting) || repeatsVersion(f))
+	})
+	if len(listed) == 0 {
+		listed = slices.Clone(changes)
 	}
-	slices.SortStableFunc(told, func(a, b FieldChange) int { return importance(a) - importance(b) })
-	if more := len(told) - mostLines; more > 0 {
-		told = append(told[:mostLines], FieldChange{Path: printable.More(more), Effect: InPlace})
+	slices.SortStableFunc(listed, func(a, b FieldChange) int { return displayRank(a) - displayRank(b) })
+	if more := len(listed) - maxListedChanges; more > 0 {
+		listed = append(listed[:maxListedChanges], FieldChange{Path: printable.More(more), Effect: InPlace})
 	}
-	return told
+	return listed
 }
 
-func importance(f FieldChange) int {
+// displayRank orders changes for display: forbidden ones first, then by their position in settingLabels, then all others.
+func displayRank(f FieldChange) int {
 	if f.Effect == Forbid {
 		return -1
 	}
-	at := slices.IndexFunc(names, func(n struct{ path, name string }) bool { return f.Topic == n.name })
+	at := slices.IndexFunc(settingLabels, func(n struct{ path, name string }) bool { return f.Topic == n.name })
 	if at < 0 {
-		return len(names)
+		return len(settingLabels)
 	}
 	return at
 }
 
-// bootChanges are the differences in what the instances of a group boot from.
+// bootChanges returns a summary of the differences in the files that a group's instances boot from.
 func bootChanges(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.BootFilesPending != "" {
 		return []FieldChange{{Path: "bootFiles", Have: "as they are", Want: "not known yet: " + want.BootFilesPending, Effect: InPlace}}
 	}
-	return brief(fileChanges(want.BootFiles, have.BootFiles))
+	return summarizeChanges(fileChanges(want.BootFiles, have.BootFiles))
 }
 
+// fileChanges compares each file in want with the file of the same path in have. Files that are only in have are ignored.
 func fileChanges(want, have []topology.BootFile) (all []FieldChange) {
 	for _, file := range want {
 		i := slices.IndexFunc(have, func(f topology.BootFile) bool { return f.Path == file.Path })

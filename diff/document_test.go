@@ -56,7 +56,7 @@ func TestFilesAreToldInWords(t *testing.T) {
 			"ca: (not shown) → (not shown), changed\nspec.additionalUserData.x.content: (not shown) → (not shown), changed\nspec.args: (not shown) → (not shown), changed\nspec.env.API_TOKEN.value: (not shown) → (not shown), changed\nspec.password: (not shown) → (not shown), changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if d := cmp.Diff(c.words, words(brief(documentChanges(c.file, c.want, c.have)))); d != "" {
+			if d := cmp.Diff(c.words, words(summarizeChanges(documentChanges(c.file, c.want, c.have)))); d != "" {
 				t.Errorf("(-want +got):\n%s", d)
 			}
 		})

@@ -2,8 +2,8 @@ package diff
 
 import "github.com/quorate/quorate/topology"
 
-// EditedManifests returns the paths in the state store ("config", "instancegroup/NAME") of the documents whose spec is not the
-// stored one. A plan's own changes of these files cannot tell that: kops adds defaults when it writes them.
+// EditedManifests returns the state store paths ("config", "instancegroup/NAME") of the manifests whose spec differs from the
+// stored one. The plan's changes to these files cannot be used for this, because kops adds defaults when it writes them.
 func EditedManifests(documents []string, have topology.Topology) map[string]bool {
 	edited := map[string]bool{}
 	for _, text := range documents {
@@ -13,13 +13,14 @@ func EditedManifests(documents []string, have topology.Topology) map[string]bool
 		kind, _ := document["kind"].(string)
 		path := map[string]string{"Cluster": "config", "InstanceGroup": "instancegroup/" + name}[kind]
 		stored, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: path}.Ref())
-		if path != "" && !same(document["spec"], readFields(stored.Content)["spec"]) {
+		if path != "" && !equalAsText(document["spec"], readFields(stored.Content)["spec"]) {
 			edited[path] = true
 		}
 	}
 	return edited
 }
 
+// readFields returns the top-level fields of a single YAML document, or nil.
 func readFields(text string) map[string]any {
 	document, _ := readDocument(text)
 	fields, _ := document.(map[string]any)

@@ -1,26 +1,25 @@
 package diff
 
-// An Effect is what carrying out a change does to the resource. They are ordered:
-// when the fields of one resource differ in effect, the strongest wins.
+// An Effect is what applying a change does to a resource. Effects are ordered: if the fields of a resource have different
+// effects, the highest one applies.
 type Effect int
 
 const (
-	// None is no difference.
+	// None means that nothing differs.
 	None Effect = iota
-	// Create makes the resource.
+	// Create creates the resource.
 	Create
-	// InPlace changes it without touching an instance.
+	// InPlace updates the resource without touching any instance.
 	InPlace
-	// Roll replaces instances of a group, one after another, under the gate.
+	// Roll replaces the instances of a group in a rolling update, subject to the quorum gate.
 	Roll
-	// Replace removes the resource and makes another in its place.
+	// Replace deletes the resource and creates a new one in its place.
 	Replace
-	// Delete removes it.
+	// Delete deletes the resource.
 	Delete
-	// Retire removes an etcd volume once a snapshot of it is completed. Only [Teardown]
-	// plans it.
+	// Retire deletes an etcd volume once a snapshot of it has completed. Only [Teardown] plans it.
 	Retire
-	// Forbid is a change that is refused, with the reason and the way out.
+	// Forbid marks a change that is refused. Its reason says why, and what to do instead.
 	Forbid
 )
 

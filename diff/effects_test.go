@@ -39,7 +39,7 @@ func decisions() []decision {
 			all = append(all, decisionsOf(r, i)...)
 		}
 		unwanted := decision{r.Ref().Kind, "", "removed from the manifests", Delete.String(), ""}
-		if keep := rows[r.Ref().Kind].keep; keep != "" {
+		if keep := kindRules[r.Ref().Kind].keepReason; keep != "" {
 			unwanted.effect, unwanted.reason = "kept", keep
 		}
 		all = append(all, unwanted)
@@ -90,8 +90,8 @@ func edited(r topology.Resource, i, n int) topology.Resource {
 }
 
 func meaning(want, have topology.Resource) (effect, reason string) {
-	c := Change{Ref: want.Ref(), Fields: rows[want.Ref().Kind].compare(want, have)}
-	c.settle()
+	c := Change{Ref: want.Ref(), Fields: kindRules[want.Ref().Kind].compare(want, have)}
+	c.updateEffect()
 	return c.Effect.String(), c.Reason.String()
 }
 

@@ -2,7 +2,7 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-var egressOnlyGatewayFields = []field{
-	forbid(condition.Of(condition.GatewayBoundToVPC), "vpc"),
+var egressOnlyGatewayFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.NotAdoptable, "change", "move the gateway to another VPC"), "vpc"),
 	missingTags,
 }

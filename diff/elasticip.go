@@ -1,5 +1,5 @@
 package diff
 
-var elasticIPFields = []field{
+var elasticIPFields = []fieldComparator{
 	missingTags,
 }

@@ -2,21 +2,22 @@ package diff
 
 import "github.com/quorate/quorate/topology"
 
-// canonical is a document as it is compared; one that is none stays as it is.
-func canonical(document string, rewrite func(string) (string, error)) string {
+// canonicalize returns the canonical form of a JSON document as computed by rewrite, or the document itself if it is invalid.
+func canonicalize(document string, rewrite func(string) (string, error)) string {
 	if text, err := rewrite(document); err == nil {
 		return text
 	}
 	return document
 }
 
-var eventRuleFields = []field{
-	by(patternChange),
-	on(InPlace, "enabled", "target"),
+var eventRuleFields = []fieldComparator{
+	compareWith(patternChange),
+	compareFields(InPlace, "enabled", "target"),
 	missingTags,
 }
 
 func patternChange(want, have topology.EventRule) []FieldChange {
-	want.Pattern, have.Pattern = canonical(want.Pattern, topology.CanonicalPattern), canonical(have.Pattern, topology.CanonicalPattern)
-	return on(InPlace, "pattern")(want, have)
+	want.Pattern = canonicalize(want.Pattern, topology.CanonicalPattern)
+	have.Pattern = canonicalize(have.Pattern, topology.CanonicalPattern)
+	return compareFields(InPlace, "pattern")(want, have)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A sensitivePorts is a range of TCP ports in the security groups whose names begin with one of the prefixes; without any, in all.
+// sensitivePorts is the TCP port range of a sensitive service. groups lists the name prefixes of the security groups in which
+// the range is sensitive; nil means all security groups.
 type sensitivePorts struct {
 	service  string
 	from, to int
@@ -16,8 +17,8 @@ type sensitivePorts struct {
 
 const kubernetesAPI = "the Kubernetes API"
 
-// sensitive has the numbers of kops's package wellknownports.
-var sensitive = []sensitivePorts{
+// sensitivePortRanges takes its port numbers from the kops package wellknownports.
+var sensitivePortRanges = []sensitivePorts{
 	{"SSH", 22, 22, nil},
 	{kubernetesAPI, apiPort, apiPort, []string{"masters", "api-elb"}},
 	{kubernetesAPI, apiPassthroughPort, apiPassthroughPort, []string{"masters", "api-elb"}},
@@ -26,7 +27,8 @@ var sensitive = []sensitivePorts{
 	{"etcd", 4001, 4005, []string{"masters"}}, // clients
 }
 
-// describeExposure names the services that a resource opens to a source which the wanted rules do not allow, as in "SSH, etcd".
+// describeExposure returns the sensitive services, such as "SSH, etcd", that the security group rule r opens to a source that
+// no desired rule allows. It returns "" if there are none, or if r is not an ingress rule.
 func describeExposure(r topology.Resource, want topology.Topology) string {
 	rule, _ := r.(topology.SecurityGroupRule)
 	// The cloud controller allows all traffic from the security group of each Service's load balancer.
@@ -34,14 +36,13 @@ func describeExposure(r topology.Resource, want topology.Topology) string {
 		return ""
 	}
 	var services []string
-	for _, s := range sensitive {
-		if prefix, _, _ := strings.Cut(rule.Group.Name, "."); s.groups != nil && !slices.Contains(s.groups, prefix) {
+	for _, s := range sensitivePortRanges {
+		prefix, _, _ := strings.Cut(rule.Group.Name, ".")
+		if s.groups != nil && !slices.Contains(s.groups, prefix) {
 			continue
 		}
 		for port := s.from; port <= s.to; port++ {
-			if allowsPort(rule, port) && !slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](want), func(w topology.SecurityGroupRule) bool {
-				return w.Group == rule.Group && w.Direction == topology.Ingress && allowsPort(w, port) && coversSource(w, rule)
-			}) {
+			if allowsPort(rule, port) && !isAccessDesired(rule, port, want) {
 				services = append(services, s.service)
 			}
 		}
@@ -49,10 +50,25 @@ func describeExposure(r topology.Resource, want topology.Topology) string {
 	return strings.Join(slices.Compact(services), ", ")
 }
 
-func allowsPort(r topology.SecurityGroupRule, port int) bool {
-	return r.Protocol == "-1" || r.Protocol == "tcp" && r.FromPort <= port && port <= r.ToPort
+// isAccessDesired reports whether a desired ingress rule of the same security group opens the port to the source of rule.
+func isAccessDesired(rule topology.SecurityGroupRule, port int, want topology.Topology) bool {
+	return slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](want), func(w topology.SecurityGroupRule) bool {
+		if w.Group != rule.Group || w.Direction != topology.Ingress {
+			return false
+		}
+		return allowsPort(w, port) && coversSource(w, rule)
+	})
 }
 
+// allowsPort reports whether the rule applies to TCP traffic on the port.
+func allowsPort(r topology.SecurityGroupRule, port int) bool {
+	if r.Protocol == "-1" { // all protocols and ports
+		return true
+	}
+	return r.Protocol == "tcp" && r.FromPort <= port && port <= r.ToPort
+}
+
+// coversSource reports whether the source of rule wide includes the source of rule narrow.
 func coversSource(wide, narrow topology.SecurityGroupRule) bool {
 	if wide.CIDR.IsValid() && narrow.CIDR.IsValid() {
 		return wide.CIDR.Bits() <= narrow.CIDR.Bits() && wide.CIDR.Contains(narrow.CIDR.Addr())

@@ -15,47 +15,51 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// equalOptions is the one place that says what equal means: canonical values are
-// equal if they are the same, and an empty list is the same as none.
+// equalOptions defines equality for all field comparisons. Values are already in canonical form, so they are compared as they
+// are, except that an empty list equals nil.
 var equalOptions = cmp.Options{
 	cmpopts.EquateEmpty(),
 	cmpopts.EquateComparable(topology.VPC{}.CIDR),
 }
 
-// A field compares some fields of a resource. It returns no change where want and have agree. Fields are named as in
-// JSON, here and in plans; tests notice a name that there is not, and one that no table has.
-type field func(want, have topology.Resource) []FieldChange
+// A fieldComparator compares one or more fields of a resource, and returns nothing if they are equal. Fields are identified by
+// their JSON names, here and in plans. Tests catch names that do not exist, and fields that no table compares.
+type fieldComparator func(want, have topology.Resource) []FieldChange
 
-// A judge decides what a difference between two values means. Its reason is
-// needed for Forbid, and optional otherwise.
-type judge[V any] func(want, have V) (Effect, condition.Condition)
+// A changeClassifier returns the effect of changing a value from have to want. The reason is required for Forbid, and optional
+// otherwise.
+type changeClassifier[V any] func(want, have V) (Effect, condition.Condition)
 
-// on compares fields one by one; any difference has the same effect.
-func on(effect Effect, names ...string) field { return alike(effect, condition.Condition{}, names) }
+// compareFields returns a comparator that gives any difference in the named fields the same effect.
+func compareFields(effect Effect, names ...string) fieldComparator {
+	return compareWithReason(effect, condition.Condition{}, names)
+}
 
-// forbid compares fields that may not change, with the reason and the way out.
-func forbid(reason condition.Condition, names ...string) field { return alike(Forbid, reason, names) }
+// forbidChanges returns a comparator for immutable fields. The reason tells the user why, and what to do instead.
+func forbidChanges(reason condition.Condition, names ...string) fieldComparator {
+	return compareWithReason(Forbid, reason, names)
+}
 
-func alike(effect Effect, reason condition.Condition, names []string) field {
+func compareWithReason(effect Effect, reason condition.Condition, names []string) fieldComparator {
 	return func(want, have topology.Resource) []FieldChange {
 		var changes []FieldChange
 		for _, name := range names {
-			changes = append(changes, judged(name, func(_, _ any) (Effect, condition.Condition) { return effect, reason })(want, have)...)
+			changes = append(changes, classifyField(name, func(_, _ any) (Effect, condition.Condition) { return effect, reason })(want, have)...)
 		}
 		return changes
 	}
 }
 
-// judged compares a field whose effect depends on the two sides.
-func judged[V any](name string, decide judge[V]) field {
+// classifyField returns a comparator for one field whose effect depends on the old and new values.
+func classifyField[V any](name string, classify changeClassifier[V]) fieldComparator {
 	return func(want, have topology.Resource) []FieldChange {
-		w := valueOf(want, name)
-		h := valueOf(have, name)
-		if reflect.DeepEqual(w, h) || cmp.Equal(w, h, equalOptions) { // the first is far cheaper, and most fields agree
+		w := fieldValue(want, name)
+		h := fieldValue(have, name)
+		if reflect.DeepEqual(w, h) || cmp.Equal(w, h, equalOptions) { // DeepEqual is much cheaper, and most fields are equal
 			return nil
 		}
-		effect, reason := decide(w.(V), h.(V))
-		return []FieldChange{{Path: name, Have: text(h), Want: text(w), Effect: effect, Reason: reason}}
+		effect, reason := classify(w.(V), h.(V))
+		return []FieldChange{{Path: name, Have: formatValue(h), Want: formatValue(w), Effect: effect, Reason: reason}}
 	}
 }
 
@@ -64,10 +68,12 @@ type fieldKey struct {
 	name     string
 }
 
-// fieldIndexes caches the index of each fieldKey. Parsing the tags again for every field was a third of a comparison.
+// fieldIndexes caches the struct field index for each fieldKey. Without it, parsing struct tags took a third of a comparison's
+// time.
 var fieldIndexes sync.Map
 
-func valueOf(r topology.Resource, name string) any {
+// fieldValue returns the value of the field with the given JSON name. It panics if there is no such field.
+func fieldValue(r topology.Resource, name string) any {
 	index := findField(r, name)
 	if index < 0 {
 		panic(fmt.Sprintf("%T has no field %s", r, name))
@@ -75,18 +81,18 @@ func valueOf(r topology.Resource, name string) any {
 	return reflect.ValueOf(r).Field(index).Interface()
 }
 
-// by compares as the function for a kind does.
-func by[T topology.Resource](compare func(want, have T) []FieldChange) field {
+// compareWith adapts a comparison function for one resource type to a fieldComparator.
+func compareWith[T topology.Resource](compare func(want, have T) []FieldChange) fieldComparator {
 	return func(want, have topology.Resource) []FieldChange { return compare(want.(T), have.(T)) }
 }
 
-// missingTags compares tags where extra ones are ignored: kops and
-// Kubernetes both write tags on networking resources.
+// missingTags reports tags that are missing or have a different value. It ignores extra tags, because both kops and Kubernetes
+// tag networking resources.
 func missingTags(want, have topology.Resource) []FieldChange {
 	return tagChanges(topology.Labels(want), topology.Labels(have), false)
 }
 
-// exactTags compares tags where an extra one is a difference too.
+// exactTags reports every tag that is missing, extra, or has a different value.
 func exactTags(want, have topology.Resource) []FieldChange {
 	return tagChanges(topology.Labels(want), topology.Labels(have), true)
 }
@@ -117,8 +123,8 @@ func quoteIf(present bool, s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// text prints a value for display: scalars and prefixes as they are, the rest as JSON.
-func text(v any) string {
+// formatValue formats a value for display: strings and fmt.Stringers as they are, everything else as JSON.
+func formatValue(v any) string {
 	switch v := v.(type) {
 	case string:
 		return v
@@ -132,8 +138,8 @@ func text(v any) string {
 	return string(b)
 }
 
-// onlyMore judges a list that can grow in place, and from which nothing can be taken.
-func onlyMore[T comparable](reason condition.Condition) judge[[]T] {
+// forbidRemovals returns a classifier for a list to which items can be added in place, but from which none can be removed.
+func forbidRemovals[T comparable](reason condition.Condition) changeClassifier[[]T] {
 	return func(want, have []T) (Effect, condition.Condition) {
 		if slices.ContainsFunc(have, func(v T) bool { return !slices.Contains(want, v) }) {
 			return Forbid, reason

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rewriteFields returns a copy of a resource after edit has seen each of its fields, with its JSON name.
+// rewriteFields copies a resource, calls edit with the JSON name and the settable value of each field, and returns the copy.
 func rewriteFields(r topology.Resource, edit func(name string, field reflect.Value)) topology.Resource {
 	copied := reflect.New(reflect.TypeOf(r)).Elem()
 	copied.Set(reflect.ValueOf(r))

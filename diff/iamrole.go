@@ -9,16 +9,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var iamRoleFields = []field{
-	judged("trustPolicy", func(want, have string) (Effect, condition.Condition) {
-		return InPlace, permissionsRemoved(lostActions(grantsOf(want), grantsOf(have)))
+var iamRoleFields = []fieldComparator{
+	classifyField("trustPolicy", func(want, have string) (Effect, condition.Condition) {
+		return InPlace, permissionsRemoved(lostActions(parseGrants(want), parseGrants(have)))
 	}),
-	on(InPlace, "provider"),
-	by(inlinePolicyChanges),
-	judged("managedPolicies", func(want, have []string) (Effect, condition.Condition) {
+	compareFields(InPlace, "provider"),
+	compareWith(inlinePolicyChanges),
+	classifyField("managedPolicies", func(want, have []string) (Effect, condition.Condition) {
 		return InPlace, permissionsRemoved(slices.DeleteFunc(slices.Clone(have), func(arn string) bool { return slices.Contains(want, arn) }))
 	}),
-	judged("permissionsBoundary", func(want, _ string) (Effect, condition.Condition) {
+	classifyField("permissionsBoundary", func(want, _ string) (Effect, condition.Condition) {
 		if want == "" {
 			return InPlace, condition.Condition{}
 		}
@@ -27,7 +27,7 @@ var iamRoleFields = []field{
 	exactTags,
 }
 
-// permissionsRemoved is zero if none is.
+// permissionsRemoved returns a condition that lists the removed permissions, or the zero condition if there are none.
 func permissionsRemoved(names []string) condition.Condition {
 	if len(names) == 0 {
 		return condition.Condition{}
@@ -35,20 +35,20 @@ func permissionsRemoved(names []string) condition.Condition {
 	return condition.Of(condition.PermissionRemoved, "permissions", printable.Some(names, 5, ", "))
 }
 
-// inlinePolicyChanges tells the policies one by one, so that the update writes only
-// those that differ.
+// inlinePolicyChanges returns one change for each inline policy that differs, so that the update writes only those policies.
 func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
-	w := documents(want)
-	h := documents(have)
+	w := inlinePoliciesByName(want)
+	h := inlinePoliciesByName(have)
 	names := maps.Clone(w)
 	maps.Copy(names, h)
 	var changes []FieldChange
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if w[name] != h[name] {
-			// A statement may move from one policy to another.
-			after := grantsOf(slices.Collect(maps.Values(w))...)
-			before := grantsOf(h[name])
-			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(grantsOf(w[name]), g) })
+			// A statement may move from one policy to another, so allows are searched in all desired policies. Denies only
+			// count if they are in this policy.
+			after := parseGrants(slices.Collect(maps.Values(w))...)
+			before := parseGrants(h[name])
+			after = slices.DeleteFunc(after, func(g grant) bool { return g.deny && !slices.Contains(parseGrants(w[name]), g) })
 			changes = append(changes, FieldChange{
 				Path: "inlinePolicies[" + name + "]", Have: h[name], Want: w[name], Effect: InPlace, Reason: permissionsRemoved(lostActions(after, before)),
 			})
@@ -57,10 +57,10 @@ func inlinePolicyChanges(want, have topology.IAMRole) []FieldChange {
 	return changes
 }
 
-func documents(r topology.IAMRole) map[string]string {
+func inlinePoliciesByName(r topology.IAMRole) map[string]string {
 	byName := map[string]string{}
 	for _, p := range r.InlinePolicies {
-		byName[p.Name] = canonical(p.Document, topology.CanonicalPolicy)
+		byName[p.Name] = canonicalize(p.Document, topology.CanonicalPolicy)
 	}
 	return byName
 }

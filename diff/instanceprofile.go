@@ -5,8 +5,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var instanceProfileFields = []field{
-	judged("role", func(_, have topology.Ref) (Effect, condition.Condition) {
+var instanceProfileFields = []fieldComparator{
+	classifyField("role", func(_, have topology.Ref) (Effect, condition.Condition) {
 		if have.IsZero() {
 			return InPlace, condition.Condition{}
 		}

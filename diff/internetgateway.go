@@ -5,14 +5,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var internetGatewayFields = []field{
-	judged("vpc", reattach),
+var internetGatewayFields = []fieldComparator{
+	classifyField("vpc", classifyGatewayAttachment),
 	missingTags,
 }
 
-// reattach lets a gateway that hangs loose be attached; one that serves another VPC
-// is not taken away from it.
-func reattach(_, have topology.Ref) (Effect, condition.Condition) {
+// classifyGatewayAttachment allows attaching a detached internet gateway. It forbids taking one away from another VPC.
+func classifyGatewayAttachment(_, have topology.Ref) (Effect, condition.Condition) {
 	if have.IsZero() {
 		return InPlace, condition.Condition{}
 	}

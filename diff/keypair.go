@@ -1,7 +1,6 @@
 package diff
 
-// The key itself is in the name, as its fingerprint, so it is not compared: AWS does
-// not always tell it.
-var keyPairFields = []field{
+// The public key is not compared, because AWS does not always return it. Its fingerprint is part of the key pair's name.
+var keyPairFields = []fieldComparator{
 	missingTags,
 }

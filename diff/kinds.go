@@ -2,9 +2,8 @@ package diff
 
 import "github.com/quorate/quorate/topology"
 
-// rows says for every kind how its resources are compared, and what it means that
-// one is no longer wanted.
-var rows = map[topology.Kind]row{
+// kindRules defines for each resource kind how resources are compared, and whether they are kept when no longer desired.
+var kindRules = map[topology.Kind]kindRule{
 	topology.KindDHCPOptions:       {fields: dhcpOptionsFields},
 	topology.KindVPC:               {fields: vpcFields},
 	topology.KindVPCCIDR:           {fields: vpcCIDRFields},
@@ -20,7 +19,7 @@ var rows = map[topology.Kind]row{
 	topology.KindIAMRole:           {fields: iamRoleFields},
 	topology.KindInstanceProfile:   {fields: instanceProfileFields},
 	topology.KindKeyPair:           {fields: keyPairFields},
-	topology.KindVolume:            {fields: volumeFields, keep: volumeKeptReason},
+	topology.KindVolume:            {fields: volumeFields, keepReason: volumeKeptReason},
 	topology.KindQueue:             {fields: queueFields},
 	topology.KindEventRule:         {fields: eventRuleFields},
 	topology.KindTargetGroup:       {fields: targetGroupFields},
@@ -29,7 +28,7 @@ var rows = map[topology.Kind]row{
 	topology.KindClassicELB:        {fields: classicELBFields},
 	topology.KindDNSRecord:         {fields: dnsRecordFields},
 	topology.KindZoneAssociation:   {fields: zoneAssociationFields},
-	topology.KindStoreSecret:       {fields: storeSecretFields, keep: storeSecretKept},
+	topology.KindStoreSecret:       {fields: storeSecretFields, keepReason: storeSecretKeptReason},
 	topology.KindStoreFile:         {fields: storeFileFields},
 	topology.KindLaunchTemplate:    {fields: launchTemplateFields},
 	topology.KindAutoScalingGroup:  {fields: autoScalingGroupFields},
@@ -39,14 +38,14 @@ var rows = map[topology.Kind]row{
 	topology.KindAlarm:             {fields: alarmFields},
 }
 
-// A row is a kind's line of [rows].
-type row struct {
-	fields []field
-	// keep is a sentence for kinds that no plan ever removes; empty for the others.
-	keep string
+// A kindRule is the entry of one resource kind in [kindRules].
+type kindRule struct {
+	fields []fieldComparator
+	// keepReason explains why resources of this kind are never pruned. It is empty for kinds that can be.
+	keepReason string
 }
 
-func (r row) compare(want, have topology.Resource) []FieldChange {
+func (r kindRule) compare(want, have topology.Resource) []FieldChange {
 	var changes []FieldChange
 	for _, f := range r.fields {
 		changes = append(changes, f(want, have)...)

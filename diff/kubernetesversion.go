@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// stepReason says why API servers cannot go from one Kubernetes version to another, with the way out; empty if
-// they can. They skip no minor version, and what a younger one has written into etcd an older one cannot read
-// (Kubernetes documentation, "Version Skew Policy"). Workers follow their control-plane nodes, and patch versions go either
-// way.
-func stepReason(want, have string) condition.Condition {
+// checkVersionSkew returns the reason why API servers cannot go from Kubernetes version have to want, or the zero condition.
+// API servers must not skip a minor version, and an older minor version cannot read what a newer one wrote to etcd (see
+// "Version Skew Policy" in the Kubernetes documentation). Patch versions may go up or down. Workers need no check, because they
+// follow the control plane.
+func checkVersionSkew(want, have string) condition.Condition {
 	to, toKnown := topology.Minor(want)
 	from, fromKnown := topology.Minor(have)
 	switch {
@@ -25,34 +25,37 @@ func stepReason(want, have string) condition.Condition {
 	return condition.Condition{}
 }
 
-// allowRevert lets a group go back to an older minor version if the newer one was never launched.
-func (c *Change) allowRevert(unlaunched bool) {
+// allowUnlaunchedRevert lifts the ban on a Kubernetes downgrade if unlaunched is set, which means that no API server was ever
+// launched with the newer version.
+func (c *Change) allowUnlaunchedRevert(unlaunched bool) {
 	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Reason.Code == condition.KubernetesDowngrade })
 	if !unlaunched || i < 0 {
 		return
 	}
 	c.Fields[i].Effect = InPlace
 	c.Fields[i].Reason = condition.Condition{}
-	c.Effect = None
-	c.Reason = condition.Condition{}
-	c.settle()
+	c.recomputeEffect()
 }
 
-// refuseSkips refuses to roll a group of API servers whose instances are more than a step behind: the group may
-// have taken each step while its instances took none.
-func (c *Change) refuseSkips(instances []topology.Instance) {
+// refuseVersionSkips forbids rolling a group of API servers if the version of one of its instances cannot go to the desired
+// version. Comparing the groups is not enough: the group may have gone through several upgrades while its instances were never
+// replaced.
+func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == InstancesField })
-	if !ok || i < 0 || !servesAPI(group) || c.Effect == Forbid {
+	if !ok || i < 0 {
+		return
+	}
+	if !servesAPI(group) || c.Effect == Forbid {
 		return
 	}
 	for _, m := range instances {
 		if m.Gone() || m.Group != group.Ref() && m.Detached != group.Ref() {
 			continue
 		}
-		if reason := stepReason(group.KubernetesVersion, m.KubernetesVersion); reason.Code != "" {
-			c.Fields[i].Effect, c.Fields[i].Reason = Forbid, reason.Prefix("instance "+m.ID+" still runs "+m.KubernetesVersion+": ")
-			c.settle()
+		if reason := checkVersionSkew(group.KubernetesVersion, m.KubernetesVersion); reason.Code != "" {
+			c.Fields[i].forbid(reason.Prefix("instance " + m.ID + " still runs " + m.KubernetesVersion + ": "))
+			c.updateEffect()
 			return
 		}
 	}

@@ -7,22 +7,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Every difference makes a new version of the template, which touches no instance:
-// instances follow when their group is pinned to it, and that is the group's change.
-var launchTemplateFields = []field{
-	on(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
+// Every difference creates a new version of the launch template, which touches no instance. Instances are replaced when their
+// group is pinned to the new version, and that is a change to the group.
+var launchTemplateFields = []fieldComparator{
+	compareFields(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
 		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot",
 		"untaggedInterfaces"),
-	by(userDataChange),
-	by(etcdSetupChange),
+	compareWith(userDataChange),
+	compareWith(etcdSetupChange),
 	exactTags,
 }
 
-// OpaqueUserData begins the values of a change of user data that cannot be described by its settings.
+// OpaqueUserData is the prefix of both values of a user data change that cannot be described as a list of settings.
 const OpaqueUserData = "the content of template "
 
-// userDataChange never prints the text: it is long, and an adopted cluster's may
-// hold what does not belong on a pull request.
+// userDataChange compares user data, and shows template digests instead of the content. User data is long, and in an adopted
+// cluster it may contain secrets that must not appear on a pull request.
 func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	if want.UserDataPending == "" && want.UserData == have.UserData {
 		return nil
@@ -36,7 +36,8 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	return []FieldChange{change}
 }
 
-// etcdSetupChange is told only where nothing else makes a new version: the group's change says what differs in words.
+// etcdSetupChange reports a difference in etcdSetup only if nothing else causes a new template version. The change to the group
+// already describes the difference in a readable form.
 func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	change := FieldChange{Path: "etcdSetup", Have: have.EtcdSetup, Want: want.EtcdSetup, Effect: InPlace}
 	have.EtcdSetup = want.EtcdSetup
@@ -46,9 +47,9 @@ func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	return []FieldChange{change}
 }
 
-// tellUserData puts what differs in the configuration that instances boot from in the place of their user data,
-// which holds no more than the hash of it.
-func (p *Plan) tellUserData(want, have topology.Topology) {
+// describeUserDataChanges replaces the digests in each user data change with the settings that differ in the group's boot
+// files. The user data itself contains only a hash of those files.
+func (p *Plan) describeUserDataChanges(want, have topology.Topology) {
 	for _, c := range p.Changes {
 		i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "userData" })
 		template, ok := c.Want.(topology.LaunchTemplate)
@@ -56,17 +57,19 @@ func (p *Plan) tellUserData(want, have topology.Topology) {
 			continue
 		}
 		for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-			now, there := topology.Find[topology.AutoScalingGroup](have, group.Ref())
-			if changes := bootChanges(group, now); there && group.LaunchTemplate == c.Ref && len(changes) > 0 {
-				c.Fields[i].Have = listed(changes, func(f FieldChange) string { return f.Have })
-				c.Fields[i].Want = listed(changes, func(f FieldChange) string { return f.Want })
+			current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())
+			changes := bootChanges(group, current)
+			if exists && group.LaunchTemplate == c.Ref && len(changes) > 0 {
+				c.Fields[i].Have = joinFieldValues(changes, func(f FieldChange) string { return f.Have })
+				c.Fields[i].Want = joinFieldValues(changes, func(f FieldChange) string { return f.Want })
 			}
 		}
 	}
 }
 
-// listed are one side's values with their names.
-func listed(changes []FieldChange, side func(FieldChange) string) string {
+// joinFieldValues formats the changes as "PATH VALUE, PATH VALUE". side selects the old or the new value; empty values are
+// skipped.
+func joinFieldValues(changes []FieldChange, side func(FieldChange) string) string {
 	var texts []string
 	for _, f := range changes {
 		if value := side(f); value != "" {

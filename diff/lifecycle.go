@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// applyLifecycles returns what is wanted of a resource, with the fields that Quorate does not manage as they were found. It
-// adds a warning or a refusal for those that differ. have is nil if the resource is missing. ok is false if there is
-// nothing more to plan for it.
+// applyLifecycles applies the lifecycle overrides to one resource. It returns want with the actual values in the fields that
+// Quorate does not manage, and adds a warning or a forbidden change to the plan if those fields differ. have is nil if the
+// resource does not exist. ok is false if there is nothing more to plan for the resource.
 func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
 	ref := want.Ref()
 	if len(p.Lifecycles) == 0 || have == nil && topology.Owner(want) == topology.Shared {
@@ -27,37 +27,40 @@ func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ top
 		if o.Lifecycle.Manages() || have == nil && task.Name == "LaunchTemplate" { // a new group needs a template
 			continue
 		}
-		found := p.asFound(want, have, task)
-		if fields := listDifferences(want, found); len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
+		adjusted := p.withActualTaskFields(want, have, task)
+		fields := listDifferences(want, adjusted)
+		if len(fields) > 0 && plan.reportOverridden(Change{Ref: ref, Want: want, Have: have, Fields: fields}, o) {
 			return nil, false
 		}
-		want = found
+		want = adjusted
 	}
 	return want, true
 }
 
-// asFound replaces the fields of one task by those of have, or by zero values if have is nil.
-func (p Policy) asFound(want, have topology.Resource, task topology.Task) topology.Resource {
+// withActualTaskFields returns a copy of want in which the fields that belong to one kops task have the values of have, or zero
+// values if have is nil.
+func (p Policy) withActualTaskFields(want, have topology.Resource, task topology.Task) topology.Resource {
 	return rewriteFields(want, func(name string, field reflect.Value) {
 		switch {
 		case name == "ownership" || p.Lifecycles.Of(want.Ref(), name).Task != task.Name:
 		case have == nil:
 			field.SetZero()
 		default:
-			field.Set(reflect.ValueOf(valueOf(have, name)))
+			field.Set(reflect.ValueOf(fieldValue(have, name)))
 		}
 	})
 }
 
 func listDifferences(want, have topology.Resource) []FieldChange {
 	if topology.Owner(want) == topology.Shared {
-		c, _ := sharedChange(Change{Ref: want.Ref(), Want: want, Have: have}, true)
+		c, _ := diffSharedResource(Change{Ref: want.Ref(), Want: want, Have: have}, true)
 		return c.Fields
 	}
-	return rows[want.Ref().Kind].compare(want, have)
+	return kindRules[want.Ref().Kind].compare(want, have)
 }
 
-// reportOverridden reports a change that is not made, as its lifecycle asks. A change without fields is a missing resource.
+// reportOverridden handles a change that a lifecycle override prevents. ExistsAndValidates forbids the change, and
+// ExistsAndWarnIfChanges adds a warning. A change without fields means that the resource is missing.
 func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused bool) {
 	problem := "does not exist"
 	if len(c.Fields) > 0 {
@@ -79,7 +82,8 @@ func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused
 	return false
 }
 
-// refuseMissingDependencies forbids the changes that need a resource which is missing and which Quorate does not create.
+// refuseMissingDependencies forbids each change that depends on a missing resource which a lifecycle override keeps Quorate
+// from creating.
 func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 	for i, c := range plan.Changes {
 		if c.Want == nil || c.Effect == Forbid {
@@ -94,16 +98,18 @@ func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 	}
 }
 
-// warnOfUnusedOverrides finds names with a typo: the resource that was meant would be managed.
+// warnOfUnusedOverrides warns about lifecycle overrides whose name matches no resource. The name probably has a typo, so
+// Quorate would manage the resource that the user meant to exclude.
 func (p Policy) warnOfUnusedOverrides(plan *Plan, have topology.Topology) {
 	for _, o := range p.Lifecycles {
-		if o.Name != "" && o.Name != "*" && !namesAny(o, p.want) && !namesAny(o, have) {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate topology lists", o))
+		namesResource := o.Name != "" && o.Name != "*"
+		if namesResource && !matchesAnyResource(o, p.want) && !matchesAnyResource(o, have) {
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the lifecycle override %s matches no resource; use a name that quorate render --resources lists", o))
 		}
 	}
 }
 
-func namesAny(o topology.LifecycleOverride, t topology.Topology) bool {
+func matchesAnyResource(o topology.LifecycleOverride, t topology.Topology) bool {
 	for ref := range t.All() {
 		if topology.MatchName(o.Name, ref.Name) && slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return t.Name == o.Task }) {
 			return true
@@ -112,37 +118,41 @@ func namesAny(o topology.LifecycleOverride, t topology.Topology) bool {
 	return false
 }
 
-// KeepOverridden takes the deletions out of a teardown that lifecycle overrides forbid.
-func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) { p.keepDeletions(overrides, nil) }
+// KeepOverridden removes from a teardown plan the deletions that lifecycle overrides prevent.
+func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
+	p.cancelProtectedDeletions(overrides, nil)
+}
 
-// keepDeletions takes the deletions out of a plan that a lifecycle override forbids, and those of resources that an overridden
-// or unmanaged one uses.
-func (p *Plan) keepDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
+// cancelProtectedDeletions removes two kinds of deletions from the plan: those that a lifecycle override prevents, and those of
+// resources that an overridden or unmanaged resource depends on. It lists them in p.Kept, unless their lifecycle is Ignore.
+func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
 	kept := map[topology.Ref]string{}
 	for _, r := range unmanaged {
-		p.keepUsedBy(r, kept)
+		p.keepDependencies(r, kept)
 	}
-	// Resources come after what they need, so one round from the end decides everything.
+	// Resources are sorted after their dependencies, so a single backward iteration also finds the indirect dependencies.
 	for _, c := range slices.Backward(p.Changes) {
 		if c.Effect == Delete && !overrides.Manages(c.Ref) {
 			kept[c.Ref] = "it has the lifecycle override " + overrides.Of(c.Ref, "").String()
 		}
 		if kept[c.Ref] != "" {
-			p.keepUsedBy(c.Have, kept)
+			p.keepDependencies(c.Have, kept)
 		}
 	}
 	for _, c := range p.Changes {
-		if rule, is := c.Have.(topology.SecurityGroupRule); is && c.Effect == Delete {
-			kept[c.Ref] = p.keepRule(rule, kept)
+		if rule, ok := c.Have.(topology.SecurityGroupRule); ok && c.Effect == Delete {
+			kept[c.Ref] = p.ruleKeepReason(rule, kept)
 		}
-		if why := kept[c.Ref]; why != "" && overrides.Of(c.Ref, "").Lifecycle != topology.Ignore {
-			p.Kept = append(p.Kept, Kept{c.Ref, why})
+		if reason := kept[c.Ref]; reason != "" && overrides.Of(c.Ref, "").Lifecycle != topology.Ignore {
+			p.Kept = append(p.Kept, Kept{c.Ref, reason})
 		}
 	}
 	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return kept[c.Ref] != "" })
 }
 
-func (p *Plan) keepUsedBy(r topology.Resource, kept map[topology.Ref]string) {
+// keepDependencies records in kept, with a reason, each dependency of r that the plan would delete. Child resources such as
+// listeners and rules do not protect their parents.
+func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]string) {
 	for _, need := range topology.Needs(r) {
 		if !isChild(r) && p.Change(need).Effect == Delete {
 			kept[need] = r.Ref().String() + " uses it, and is not deleted"
@@ -150,12 +160,13 @@ func (p *Plan) keepUsedBy(r topology.Resource, kept map[topology.Ref]string) {
 	}
 }
 
-// keepRule returns why a rule is kept, or "". AWS deletes no security group while a rule refers to it.
-func (p *Plan) keepRule(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
+// ruleKeepReason returns the reason to keep a security group rule, or "" to delete it. A rule that refers to a security group
+// that is being deleted is never kept, because AWS would refuse to delete that group.
+func (p *Plan) ruleKeepReason(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
 	switch {
 	case slices.ContainsFunc(topology.Needs(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
 		return ""
-	case p.ends && kept[rule.Group] != "" && len(rule.Tags) == 0: // a teardown does not know who added it
+	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a teardown cannot tell who added an untagged rule
 		return "its security group is not deleted"
 	}
 	return kept[rule.Ref()]

@@ -1,6 +1,6 @@
 package diff
 
-// Instances that wait already keep the time that they were given.
-var lifecycleHookFields = []field{
-	on(InPlace, "transition", "defaultResult", "heartbeat"),
+// Instances that are already waiting on the hook keep their original timeout.
+var lifecycleHookFields = []fieldComparator{
+	compareFields(InPlace, "transition", "defaultResult", "heartbeat"),
 }

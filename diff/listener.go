@@ -2,13 +2,14 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-var listenerFields = []field{
-	judged("protocol", classifyTLSTermination),
-	on(InPlace, "targetGroup", "certificate", "sslPolicy"),
+var listenerFields = []fieldComparator{
+	classifyField("protocol", classifyTLSTermination),
+	compareFields(InPlace, "targetGroup", "certificate", "sslPolicy"),
 }
 
-// classifyTLSTermination keeps the risk of a certificate in the plan after the cluster file is written, and gives it to a
-// correction of drift. Only the API's listener ever terminates TLS.
+// classifyTLSTermination adds a reason when a listener starts or stops terminating TLS, which only the API's listener ever
+// does. The change to the cluster spec has the same reason. Repeating it here keeps the risk in the plan after the spec has
+// been written, and applies it to drift corrections too.
 func classifyTLSTermination(want, have string) (Effect, condition.Condition) {
 	switch {
 	case want == "TLS":

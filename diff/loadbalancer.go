@@ -5,18 +5,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var loadBalancerFields = []field{
-	// Two clusters tell theirs apart by the Name tag; AWS's own name is a detail of making.
-	forbid(condition.Of(condition.LoadBalancerScheme), "internal"),
-	judged("subnets", onlyMore[topology.SubnetMapping](condition.Of(condition.LoadBalancerPlace))),
-	judged("securityGroups", swapGroups),
-	on(InPlace, "crossZone", "accessLog", "addressType"),
+var loadBalancerFields = []fieldComparator{
+	// Load balancers are identified by their Name tag. The AWS name only matters at creation and is not compared.
+	forbidChanges(condition.Of(condition.LoadBalancerScheme), "internal"),
+	classifyField("subnets", forbidRemovals[topology.SubnetMapping](condition.Of(condition.LoadBalancerSubnets))),
+	classifyField("securityGroups", classifySecurityGroups),
+	compareFields(InPlace, "crossZone", "accessLog", "addressType"),
 	exactTags,
 }
 
-// swapGroups follows AWS: a network load balancer made without security groups
-// cannot get any, and one made with them cannot lose them all.
-func swapGroups(want, have []topology.Ref) (Effect, condition.Condition) {
+// classifySecurityGroups enforces an AWS restriction: a network load balancer that was created without security groups cannot
+// get any, and one that was created with them cannot lose them all.
+func classifySecurityGroups(want, have []topology.Ref) (Effect, condition.Condition) {
 	if (len(want) == 0) != (len(have) == 0) {
 		return Forbid, condition.Of(condition.LoadBalancerGroups)
 	}

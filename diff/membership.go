@@ -7,16 +7,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Who is a member of etcd is decided by etcd-manager, which runs on the control-plane nodes of a kops cluster. It is told how
-// many there shall be (see storeFileFields), and takes new ones in as their instances come.
+// etcd membership is managed by etcd-manager, which runs on the control-plane nodes of a kops cluster. It reads the member
+// count from the state store (see storeFileFields), and adds new members as their instances start.
 
-// fewer refuses to take members off the list, or to call them otherwise.
-func fewer(want, have []string) (Effect, condition.Condition) {
+// classifyMemberList allows adding etcd members. It forbids removing or renaming one.
+func classifyMemberList(want, have []string) (Effect, condition.Condition) {
 	for _, member := range have {
 		switch {
 		case slices.Contains(want, member):
 		case len(want) < len(have):
-			return Forbid, condition.Of(condition.EtcdMembersLeave)
+			return Forbid, condition.Of(condition.EtcdScaleDown)
 		default:
 			return Forbid, condition.Of(condition.EtcdMemberRenamed, "member", member)
 		}
@@ -24,35 +24,39 @@ func fewer(want, have []string) (Effect, condition.Condition) {
 	return InPlace, condition.Condition{}
 }
 
-// refuseRename refuses another name for the member of a control-plane node that stays: it is on the volume, etcd knows the
-// member by it, and the instance would wait for a volume that does not exist.
+// refuseRename forbids creating an etcd volume that only renames the member of an existing control-plane node. The name is
+// recorded on the volume and identifies the member in etcd, so the instance would wait for a volume that does not exist.
 func (c *Change) refuseRename(want, have topology.Topology) {
 	volume, ok := c.Want.(topology.Volume)
-	if !ok || c.Effect != Create || !slices.Equal(controlPlaneIn(volume.Zone, want), controlPlaneIn(volume.Zone, have)) || len(controlPlaneIn(volume.Zone, want)) == 0 {
+	if !ok || c.Effect != Create {
 		return
 	}
-	was := ""
+	groups := controlPlaneGroupsInZone(volume.Zone, want)
+	if len(groups) == 0 || !slices.Equal(groups, controlPlaneGroupsInZone(volume.Zone, have)) {
+		return
+	}
+	oldName := ""
 	for _, h := range topology.Of[topology.Volume](have) {
 		if h.EtcdCluster != volume.EtcdCluster {
 			continue
 		}
 		if slices.Contains(h.Members, volume.Member) {
-			return // it has been a member, and its volume was lost
+			return // an existing member whose volume was lost
 		}
 		if _, wanted := want.Get(h.Ref()); !wanted && h.Zone == volume.Zone {
-			was = h.Member
+			oldName = h.Member
 		}
 	}
-	if was != "" {
+	if oldName != "" {
 		c.Effect = Forbid
-		c.Reason = condition.Of(condition.EtcdMemberRenamed, "member", was)
+		c.Reason = condition.Of(condition.EtcdMemberRenamed, "member", oldName)
 	}
 }
 
-// controlPlaneIn are the control-plane groups of a zone.
-func controlPlaneIn(zone string, in topology.Topology) []topology.Ref {
+// controlPlaneGroupsInZone returns the control-plane groups that run in the zone, sorted.
+func controlPlaneGroupsInZone(zone string, t topology.Topology) []topology.Ref {
 	var refs []topology.Ref
-	for _, g := range topology.ControlPlaneGroups(in) {
+	for _, g := range topology.ControlPlaneGroups(t) {
 		if slices.Contains(g.Zones, zone) {
 			refs = append(refs, g.Ref())
 		}

@@ -1,6 +1,6 @@
 package diff
 
-var natGatewayFields = []field{
-	on(Replace, "subnet", "elasticIP"),
+var natGatewayFields = []fieldComparator{
+	compareFields(Replace, "subnet", "elasticIP"),
 	missingTags,
 }

@@ -1,8 +1,8 @@
 package diff
 
-// The issuer is the provider's name: another one is another provider, made before the
-// roles move to it and the first is removed.
-var oidcProviderFields = []field{
-	on(InPlace, "clientIDs", "thumbprints"),
+// The issuer URL is the provider's name, so a new issuer is a new provider. It is created first, then the roles move to it, and
+// then the old provider is deleted.
+var oidcProviderFields = []fieldComparator{
+	compareFields(InPlace, "clientIDs", "thumbprints"),
 	exactTags,
 }

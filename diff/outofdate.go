@@ -14,39 +14,41 @@ import (
 // An OldInstance is an instance that is to be replaced.
 type OldInstance struct {
 	topology.Instance
-	// Why ends the sentence "it was …": "made from an older template".
+	// Why is the reason for the replacement, worded to follow "it was", such as "made from an older template".
 	Why string
-	// Surplus instances are ended, and no other takes their place.
+	// Surplus is set if the instance is terminated without a replacement.
 	Surplus bool
-	// Outdated instances are not what their group launches, as opposed to those that are too old or are leaving.
+	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
+	// instance that is merely too old, or that is already detached.
 	Outdated bool
-	// Grown are its etcd volumes, as wanted, whose new size only its successor can use.
+	// Grown lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
+	// instance can use the new size.
 	Grown []topology.Volume
 }
 
-// Among reports whether an instance is one of the old ones.
+// Among reports whether old contains the instance m.
 func Among(old []OldInstance, m topology.Instance) bool {
 	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
 }
 
-// InstancesField stands for the instances of a group, which are no field of it.
+// InstancesField is the path of the pseudo-field that lists the instances of a group that are to be replaced.
 const InstancesField = "instances"
 
-// outOfDate lists the instances of a group that are to be replaced, although the group itself may be
-// pinned right already.
-func (p Policy) outOfDate(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
+// findOldInstances returns the instances of a group that are to be replaced, oldest first. There can be some even if the group
+// is already pinned to the desired template.
+func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
 	var old []OldInstance
 	for _, m := range instances {
-		if why := p.whyOld(group, m); why != "" && !m.Gone() {
+		if why := p.replacementReason(group, m); why != "" && !m.Gone() {
 			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, Grown: p.grownVolumes(m)})
 		}
 	}
-	slices.SortFunc(old, func(a, b OldInstance) int { return byAge(a.Instance, b.Instance) })
+	slices.SortFunc(old, func(a, b OldInstance) int { return compareByAge(a.Instance, b.Instance) })
 	return old
 }
 
-// whyOld is the one rule that says which instances are to be replaced.
-func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) string {
+// replacementReason returns why instance m of the group must be replaced, or "" if it can stay or belongs to another group.
+func (p Policy) replacementReason(group topology.AutoScalingGroup, m topology.Instance) string {
 	if m.Detached == group.Ref() {
 		return "detached to be replaced"
 	}
@@ -54,22 +56,22 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 		return ""
 	}
 	if m.Template != group.Template {
-		return "made from an older template" // by content: a new version of equal content replaces nothing
+		return "made from an older template" // compared by content: a new but identical version replaces nothing
 	}
-	if outside(group, m) {
+	if isOutsideGroupZones(group, m) {
 		return "in " + m.Zone + ", which the group no longer uses"
 	}
 	if _, stays := p.want.Get(m.Subnet); m.Subnet.Kind == topology.KindSubnet && !stays && !p.KeepUnwanted {
-		return "in " + m.Subnet.String() + ", which is removed" // AWS removes no subnet that has an instance
+		return "in " + m.Subnet.String() + ", which is removed" // AWS cannot delete a subnet that has instances
 	}
-	if why := p.tooOld(p.Rolling[group.Ref()], m.Launched); why != "" {
+	if why := p.ageLimitReason(p.Rolling[group.Ref()], m.Launched); why != "" {
 		return why
 	}
 	if len(p.grownVolumes(m)) > 0 {
-		return whyGrown
+		return volumeGrownReason
 	}
 	if group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt) {
-		return "launched before etcd was restored at " + moment(p.RestoredAt)
+		return "launched before etcd was restored at " + formatTime(p.RestoredAt)
 	}
 	if p.Marked[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
@@ -77,28 +79,32 @@ func (p Policy) whyOld(group topology.AutoScalingGroup, m topology.Instance) str
 	return p.markedByAddon[m.ID]
 }
 
-// tooOld judges by the moment of the launch alone. It names moments and no ages: a plan that is made a
-// minute later reads the same.
-func (p Policy) tooOld(limits topology.RollingUpdate, launched time.Time) string {
+// ageLimitReason returns why an instance with this launch time must be replaced under quorate.dev/roll-at or
+// quorate.dev/max-instance-age, or "". The text has timestamps instead of ages, so that it does not change from one plan to the
+// next.
+func (p Policy) ageLimitReason(limits topology.RollingUpdate, launched time.Time) string {
 	if p.Now.IsZero() || launched.IsZero() {
 		return ""
 	}
 	for _, at := range limits.RollAt {
 		if !at.After(p.Now) && launched.Before(at) {
-			return "launched before " + moment(at) + " (quorate.dev/roll-at)"
+			return "launched before " + formatTime(at) + " (quorate.dev/roll-at)"
 		}
 	}
 	if limits.MaxAge > 0 && p.Now.Sub(launched) > limits.MaxAge {
-		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", moment(launched), printable.Duration(limits.MaxAge))
+		return fmt.Sprintf("launched on %s, more than %s ago (quorate.dev/max-instance-age)", formatTime(launched), printable.Duration(limits.MaxAge))
 	}
 	return ""
 }
 
-// expired are the workers that AWS would end at once, whatever runs on them, when their group gets a shorter
-// maxInstanceLifetime.
-func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
+// findExpiredInstances returns the instances, other than those in c.Old, that exceed the group's new maxInstanceLifetime.
+// Unless Quorate replaces them first, AWS terminates them immediately, without draining.
+func (p Policy) findExpiredInstances(c Change, instances []topology.Instance) []OldInstance {
 	group, ok := c.Want.(topology.AutoScalingGroup)
-	if !ok || !c.Has("maxInstanceLifetime") || group.MaxInstanceLifetime == 0 || p.Now.IsZero() {
+	if !ok || !c.Has("maxInstanceLifetime") {
+		return nil
+	}
+	if group.MaxInstanceLifetime == 0 || p.Now.IsZero() {
 		return nil
 	}
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
@@ -111,10 +117,10 @@ func (p Policy) expired(c Change, instances []topology.Instance) []OldInstance {
 	return old
 }
 
-func moment(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// oldField tells the instances by what makes them old.
-func oldField(group topology.AutoScalingGroup, old []OldInstance) []FieldChange {
+// oldInstancesChange returns the pseudo-field change that lists the IDs of the old instances, grouped by replacement reason.
+func oldInstancesChange(group topology.AutoScalingGroup, old []OldInstance) []FieldChange {
 	if len(old) == 0 {
 		return nil
 	}
@@ -129,8 +135,8 @@ func oldField(group topology.AutoScalingGroup, old []OldInstance) []FieldChange 
 	return []FieldChange{{Path: InstancesField, Effect: Roll, Have: strings.Join(have, "; "), Want: "all made from template " + group.Template}}
 }
 
-// noteRollsToCome tells which instances a time in the future will replace.
-func (p Policy) noteRollsToCome(plan *Plan, want topology.Topology, instances []topology.Instance) {
+// noteScheduledRolls adds a note for each future quorate.dev/roll-at time, with the instances that will be replaced then.
+func (p Policy) noteScheduledRolls(plan *Plan, want topology.Topology, instances []topology.Instance) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		for _, at := range p.Rolling[group.Ref()].RollAt {
 			var ids []string
@@ -141,26 +147,32 @@ func (p Policy) noteRollsToCome(plan *Plan, want topology.Topology, instances []
 			}
 			if !p.Now.IsZero() && at.After(p.Now) && len(ids) > 0 {
 				slices.Sort(ids)
-				plan.note(group.Ref(), "from "+moment(at)+" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
+				plan.addNote(group.Ref(), "from "+formatTime(at)+" on its instances launched before are replaced (quorate.dev/roll-at), among them "+strings.Join(ids, ", "))
 			}
 		}
 	}
 }
 
-// leavesToOwner reports that a group with drainAndTerminate: false has detached as many of its old instances as its surge
-// allows. That can last for weeks, and is what the manifest asks for.
-func (p Policy) leavesToOwner(group topology.AutoScalingGroup, old []OldInstance, instances []topology.Instance) bool {
+// awaitsManualTermination reports whether a group with drainAndTerminate: false has detached all of its old instances, or as
+// many as its surge allows. The operator then has to terminate them. That can take weeks, and is what the manifest asks for.
+func (p Policy) awaitsManualTermination(group topology.AutoScalingGroup, old []OldInstance, instances []topology.Instance) bool {
 	settings := p.Rolling[group.Ref()]
 	surge, _ := settings.Pace(len(topology.Members(group.Ref(), instances)))
 	attached := slices.DeleteFunc(slices.Clone(old), func(m OldInstance) bool { return m.Detached == group.Ref() })
-	warm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.Warm() }) // nothing runs on these, so they are replaced
-	return settings.SurgeOnly && !warm && (len(attached) == 0 || len(old)-len(attached) >= surge)
+	hasWarm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.Warm() })
+	if !settings.SurgeOnly || hasWarm { // warm instances run no workloads, so Quorate replaces them itself
+		return false
+	}
+	detached := len(old) - len(attached)
+	return len(attached) == 0 || detached >= surge
 }
 
-func (p Policy) noteLeftToOwner(plan *Plan, want topology.Topology, instances []topology.Instance) {
+// noteManualTerminations adds a note for each group whose old instances the operator has to terminate, and counts those
+// instances in plan.LeftToOwner.
+func (p Policy) noteManualTerminations(plan *Plan, want topology.Topology, instances []topology.Instance) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		old := p.outOfDate(group, instances)
-		if len(old) == 0 || !p.leavesToOwner(group, old, instances) {
+		old := p.findOldInstances(group, instances)
+		if len(old) == 0 || !p.awaitsManualTermination(group, old, instances) {
 			continue
 		}
 		var ids []string
@@ -168,6 +180,6 @@ func (p Policy) noteLeftToOwner(plan *Plan, want topology.Topology, instances []
 			ids = append(ids, m.ID)
 		}
 		plan.LeftToOwner += len(old)
-		plan.note(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.Some(ids, 5, ", "))
+		plan.addNote(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.Some(ids, 5, ", "))
 	}
 }

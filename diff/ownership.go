@@ -7,20 +7,20 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// sharedChange judges a resource that the manifest gives by id. It is wanted as found, but for the tags by which
-// Kubernetes finds subnets. The other differences are that it is not there, and that it is not what the manifest says of it;
-// both are for an operator to repair.
-func sharedChange(c Change, found bool) (Change, bool) {
+// diffSharedResource compares a shared resource, which the manifest refers to by ID and Quorate does not own. It reports
+// whether there is a change. Quorate only sets tags on such a resource, such as those by which Kubernetes finds subnets. If the
+// resource is missing or an immutable field contradicts the manifest, the change is forbidden until an operator fixes that.
+func diffSharedResource(c Change, found bool) (Change, bool) {
 	c.Effect = Forbid
 	if !found {
 		c.Have = nil
-		c.Reason = condition.Of(condition.GivenMissing)
+		c.Reason = condition.Of(condition.SharedResourceMissing)
 		return c, true
 	}
-	fields := rows[c.Ref.Kind].compare(c.Want, c.Have)
+	fields := kindRules[c.Ref.Kind].compare(c.Want, c.Have)
 	c.Fields = slices.DeleteFunc(slices.Clone(fields), func(f FieldChange) bool { return f.Effect != Forbid })
 	if len(c.Fields) > 0 {
-		c.Reason = condition.Of(condition.GivenDiffers)
+		c.Reason = condition.Of(condition.SharedResourceDiffers)
 		return c, true
 	}
 	c.Effect = InPlace

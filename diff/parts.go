@@ -9,11 +9,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A part is the smallest piece of a resource that a commit can decide about. Most fields are a part of their own, and it has their path.
+// A part is the smallest piece of a resource that a commit can change independently. Most fields are a part of their own, named
+// by the field's path. These parts span several fields.
 const (
-	// TemplatePart is what a group's instances are made from: its template version and its boot files.
+	// TemplatePart is everything that a group's instances are launched from: the template version and the boot files.
 	TemplatePart = "template"
-	// contentPart is all of a file in the state store.
+	// contentPart is the whole content of a state store file.
 	contentPart = "content"
 )
 
@@ -26,7 +27,7 @@ func (c Change) PartOf(f FieldChange) string {
 	case !isGroup:
 		return f.Path
 	case f.Path == SurplusField, f.Path == stopField, f.Path == "suspendedProcesses" && c.Has(SurplusField):
-		return "max" // these follow from the lower maximum
+		return "max" // these changes result from a lower maximum size
 	case f.Path == "launchTemplate", f.Path == "follows", f.Path == "bootFiles":
 		return TemplatePart
 	case f.Setting != "", findField(topology.AutoScalingGroup{}, f.Path) < 0:
@@ -35,14 +36,14 @@ func (c Change) PartOf(f FieldChange) string {
 	return f.Path
 }
 
-// DifferingParts lists the parts in which have is not as want, sorted. Both must be states of one resource.
+// DifferingParts returns the sorted names of the parts that differ between two states of the same resource.
 func DifferingParts(want, have topology.Resource) []string {
 	if reflect.DeepEqual(want, have) {
 		return nil
 	}
 	c := Change{Ref: want.Ref()}
 	parts := map[string]bool{}
-	for _, f := range rows[c.Ref.Kind].compare(want, have) {
+	for _, f := range kindRules[c.Ref.Kind].compare(want, have) {
 		parts[c.PartOf(f)] = true
 	}
 	return slices.Sorted(maps.Keys(parts))
@@ -55,7 +56,7 @@ func IsDocument(ref topology.Ref, part string) bool {
 	return isTemplate || slices.Contains(documents, part) || strings.HasPrefix(part, "inlinePolicies[")
 }
 
-// Only returns the change with only these parts, and with their effect.
+// Only returns a copy of the change that is restricted to the given parts, with its effect recomputed.
 func (c Change) Only(parts []string) Change {
 	only := Change{Ref: c.Ref, Want: c.Want, Have: c.Have}
 	for _, f := range c.Fields {
@@ -72,11 +73,12 @@ func (c Change) Only(parts []string) Change {
 		}
 		return !only.Has(InstancesField)
 	})
-	only.settle()
+	only.updateEffect()
 	return only
 }
 
-// keepAsFound gives want the values that have has in the parts of [Policy.AsFound]. Of a list it keeps all entries, not only one.
+// keepAsFound returns a copy of want that has the values of have in the parts that [Policy.AsFound] lists for the resource. A
+// part that names one entry of a list keeps the whole list. Tags are kept individually.
 func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	parts := p.AsFound[want.Ref()]
 	if have == nil || len(parts) == 0 {
@@ -85,11 +87,11 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	merged := reflect.New(reflect.TypeOf(want)).Elem()
 	merged.Set(reflect.ValueOf(want))
 	if slices.Contains(parts, "subnets") {
-		parts = append(slices.Clone(parts), "zones") // or the instances in a subnet that was added by hand would be replaced
+		parts = append(slices.Clone(parts), "zones") // otherwise the instances in a manually added subnet would be replaced
 	}
 	for _, part := range parts {
 		index := findField(want, part)
-		if index < 0 || part == TemplatePart { // see isFrozen
+		if index < 0 || part == TemplatePart { // keepCurrentTemplate handles TemplatePart
 			continue
 		}
 		value := reflect.ValueOf(have).Field(index)
@@ -102,7 +104,7 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	return merged.Interface().(topology.Resource)
 }
 
-// copyTag returns a copy of to in which the key is as in from.
+// copyTag returns a copy of to in which key has the same value as in from, or is absent if from lacks it.
 func copyTag(to, from topology.Tags, key string) topology.Tags {
 	tags := topology.Tags{}
 	maps.Copy(tags, to)

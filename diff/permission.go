@@ -16,20 +16,27 @@ type grant struct {
 	rest string
 }
 
-// covers reports whether g applies wherever other does. It may miss an equivalence, and never invents one.
+// covers reports whether g applies to every request that other applies to. It is conservative: it can return false for
+// equivalent grants, but never true for a narrower one.
 func (g grant) covers(other grant) bool {
-	return g.deny == other.deny && (g.rest == other.rest || g.rest == "{}") &&
-		topology.MatchName(strings.ToLower(g.action), strings.ToLower(other.action)) && topology.MatchName(g.resource, other.resource)
+	if g.deny != other.deny {
+		return false
+	}
+	if g.rest != other.rest && g.rest != "{}" { // g has a condition or principal that other does not share
+		return false
+	}
+	return topology.MatchName(strings.ToLower(g.action), strings.ToLower(other.action)) && topology.MatchName(g.resource, other.resource)
 }
 
-// grantsOf reads policy documents. One that cannot be read grants nothing: IAM would refuse it.
-func grantsOf(documents ...string) (grants []grant) {
+// parseGrants expands IAM policy documents into one grant for each action and resource. An invalid document yields no grants,
+// since IAM would reject it.
+func parseGrants(documents ...string) (grants []grant) {
 	for _, document := range documents {
 		var policy struct{ Statement any }
-		_ = json.Unmarshal([]byte(canonical(document, topology.CanonicalPolicy)), &policy)
+		_ = json.Unmarshal([]byte(canonicalize(document, topology.CanonicalPolicy)), &policy)
 		for _, s := range asList(policy.Statement) {
-			statement, is := s.(map[string]any)
-			if !is {
+			statement, ok := s.(map[string]any)
+			if !ok {
 				continue
 			}
 			deny := statement["Effect"] == "Deny"
@@ -42,7 +49,7 @@ func grantsOf(documents ...string) (grants []grant) {
 				for _, resource := range resources {
 					a, _ := action.(string)
 					r, _ := resource.(string)
-					grants = append(grants, grant{deny, a, r, text(statement)})
+					grants = append(grants, grant{deny, a, r, formatValue(statement)})
 				}
 			}
 		}
@@ -51,13 +58,14 @@ func grantsOf(documents ...string) (grants []grant) {
 }
 
 func asList(v any) []any {
-	if list, is := v.([]any); is {
+	if list, ok := v.([]any); ok {
 		return list
 	}
 	return []any{v}
 }
 
-// lostActions lists, sorted, the actions that have allows and want does not, and those that only want denies.
+// lostActions returns the sorted actions that the change from have to want takes away: those that are no longer allowed, and
+// those that are newly denied.
 func lostActions(want, have []grant) (actions []string) {
 	for _, g := range have {
 		if !g.deny && !slices.ContainsFunc(want, func(w grant) bool { return w.covers(g) }) {

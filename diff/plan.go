@@ -8,63 +8,62 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Plan is every difference between what is wanted and what AWS has, in the order
-// of [topology.CompareRefs]. The order in which changes are carried out is the
-// business of apply/order.
+// A Plan lists every difference between the desired state and AWS, sorted by [topology.CompareRefs]. Package apply/order
+// decides the order in which the changes are applied.
 type Plan struct {
 	Cluster string
 	Region  string
 	Changes []Change
-	// Kept are resources that stay although the manifests no longer want them.
+	// Kept lists the resources that are no longer in the manifests but are not deleted.
 	Kept []Kept
-	// Unmanaged are the items of others that the plan leaves as they are.
+	// Unmanaged lists the items that were added outside Quorate and that the plan leaves alone.
 	Unmanaged []Unmanaged
-	// Security lists the security-sensitive changes of the manifests. A plan that has any has [RiskSecurity] among its risks.
+	// Security lists the security-sensitive changes in the manifests. If there are any, [Plan.Risks] includes [RiskSecurity].
 	Security []SecurityFinding
 	// Warnings are about resources that differ and have a lifecycle override, and about access that Quorate may lose.
 	Warnings []string
-	// Instances end with the cluster; only a plan of [Teardown] has them.
+	// Instances lists the instances that are terminated with the cluster. Only [Teardown] sets it.
 	Instances []topology.Instance
-	// ends has no setter, so that no other plan can take an etcd volume away.
-	ends bool
-	// relaxed are the groups whose rolls and repairs may do more from now on; see [Plan.Relax].
-	relaxed []topology.AutoScalingGroup
-	// ParallelGroups is how many worker groups may roll at once; zero is one.
+	// isTeardown is set only by [Teardown]. It has no setter, so that no other plan can delete an etcd volume.
+	isTeardown bool
+	// relaxedGroups lists the groups whose rolling update settings are more permissive than the approved ones.
+	relaxedGroups []topology.AutoScalingGroup
+	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
 	// LeftToOwner counts the outdated instances that stay because their groups have drainAndTerminate: false.
 	LeftToOwner int
 	// Blocked has a reason for each rollout that the manifests ask for and that cannot begin; see [Policy.Blocked].
 	Blocked []condition.Condition
-	// addonRolls follow once the addons are updated; see [Plan.WithAddonRolls].
+	// addonRolls are the rolling updates that will follow once the addons are updated; see [Plan.WithAddonRolls].
 	addonRolls []Change
-	// Notes tell what is nothing to change now, and good to know.
+	// Notes are informational messages that require no change now.
 	Notes []Note
-	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes; the plan is then of this
-	// one.
+	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. The plan then covers only this step.
 	UpgradeStep *UpgradeStep
 }
 
-// EndsCluster reports whether [Teardown] made the plan.
-func (p Plan) EndsCluster() bool { return p.ends }
+// EndsCluster reports whether the plan deletes the whole cluster, that is, whether [Teardown] created it.
+func (p Plan) EndsCluster() bool { return p.isTeardown }
 
-// A Note is a sentence about one resource.
+// A Note is an informational message about one resource.
 type Note struct {
 	Ref  topology.Ref `json:"ref"`
 	Text string       `json:"text"`
 }
 
-// A Change is the difference of one resource.
+// A Change is the difference between the desired and the actual state of one resource.
 type Change struct {
 	Ref    topology.Ref
 	Effect Effect
-	// Fields differ; for Create and Delete it is empty, the whole resource differs.
+	// Fields lists the fields that differ. It is empty if the whole resource is created or deleted.
 	Fields []FieldChange
-	// Reason says why the effect is what it is, where the fields do not tell.
+	// Reason explains the effect, where the fields alone do not.
 	Reason condition.Condition
-	// Old are the instances of a group that are to be replaced, the oldest first; those in a warm pool too. Which ones
-	// these are is decided only here.
+	// Old lists the instances of a group that are to be replaced, oldest first, including those in a warm pool. No other
+	// package decides which instances are old.
 	Old []OldInstance
-	// Revokes is set for the deletion of a security group rule that no node and no moving client needs.
+	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
+	// client needs it while moving to another endpoint. Such a deletion does not wait for a rollout.
 	Revokes bool
 	// Member is set for an etcd volume that is replaced.
 	Member *MemberReplacement
@@ -72,27 +71,33 @@ type Change struct {
 	Want, Have topology.Resource
 }
 
-// A FieldChange is one field with both its values, formatted for display.
+// A FieldChange is a field that differs, with its actual and desired values formatted for display.
 type FieldChange struct {
 	Path   string `json:"path"`
 	Have   string `json:"have"`
 	Want   string `json:"want"`
 	Effect Effect `json:"-"`
-	// Setting is the path inside a document, and Topic the component that it configures. Rules go by these: the Path of a
-	// setting is only a label.
+	// Setting is the path of the setting within a YAML file, and Topic is the component that it configures. Code must match on
+	// these two, because the Path of a setting is only a display label.
 	Setting, Topic string `json:"-"`
-	// Reason is there for effects that need one: why it is forbidden, and the way out.
+	// Reason explains the effect, if needed. For Forbid, it says why the change is refused and what to do instead.
 	Reason condition.Condition `json:"-"`
 }
 
-// Kept is a resource that stays although the manifests no longer want it.
+// forbid marks the field change as refused for the given reason.
+func (f *FieldChange) forbid(reason condition.Condition) {
+	f.Effect = Forbid
+	f.Reason = reason
+}
+
+// Kept is a resource that is no longer in the manifests but is not deleted.
 type Kept struct {
 	Ref    topology.Ref `json:"ref"`
 	Reason string       `json:"reason"`
 }
 
-// Refuse forbids a change until an operator has repaired something. Where the plan has no change of ref, as for a
-// hosted zone that is not there, it gets one.
+// Refuse adds a forbidden change for ref, which blocks the plan until an operator has fixed the cause. It replaces any existing
+// change for ref. There need not be one, for example for a missing hosted zone.
 func (p *Plan) Refuse(ref topology.Ref, reason condition.Condition) {
 	p.Changes = slices.DeleteFunc(p.Changes, func(c Change) bool { return c.Ref == ref })
 	p.Changes = append(p.Changes, Change{Ref: ref, Effect: Forbid, Reason: reason})
@@ -102,12 +107,12 @@ func (p *Plan) Refuse(ref topology.Ref, reason condition.Condition) {
 // Empty reports whether there is nothing to change.
 func (p Plan) Empty() bool { return len(p.Changes) == 0 }
 
-// Forbidden lists the changes that are refused. A plan that has any is not applied at all.
+// Forbidden returns the changes that are refused. If there are any, no part of the plan is applied.
 func (p Plan) Forbidden() []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return c.Effect != Forbid })
 }
 
-// Change is that of a resource; zero if it has none.
+// Change returns the change for a resource, or the zero Change if there is none.
 func (p Plan) Change(ref topology.Ref) Change {
 	i := slices.IndexFunc(p.Changes, func(c Change) bool { return c.Ref == ref })
 	if i < 0 {
@@ -116,27 +121,27 @@ func (p Plan) Change(ref topology.Ref) Change {
 	return p.Changes[i]
 }
 
-// Partial returns the in-place change that leads from c.Have to want, a state on the way to c.Want.
+// Partial returns the in-place change from c.Have to want, which is an intermediate state between c.Have and c.Want.
 func (c Change) Partial(want topology.Resource) Change {
-	// The plan may have left a difference out, such as bounds that a schedule has set.
-	fields := slices.DeleteFunc(rows[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
+	// Keep only the fields that c has. The plan may have dropped a difference, such as size bounds set by a scheduled action.
+	fields := slices.DeleteFunc(kindRules[c.Ref.Kind].compare(want, c.Have), func(f FieldChange) bool { return f.Effect != InPlace || !c.Has(f.Path) })
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }
 
-// Restores reports that the change replaces the data of etcd with a backup.
+// Restores reports whether the change replaces the data of etcd with a backup.
 func (c Change) Restores() bool { return c.Ref.Kind == topology.KindEtcdData && c.Effect == Replace }
 
-// MovesPin reports that a group is to make its instances from another template version.
+// MovesPin reports whether the change pins a group to another launch template version.
 func (c Change) MovesPin() bool {
 	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")
 }
 
-// Has reports whether the change touches the field of that path.
+// Has reports whether the change includes the field with this path.
 func (c Change) Has(path string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Path == path })
 }
 
-// HasPrefix reports whether the change touches a field whose path begins so.
+// HasPrefix reports whether the change includes a field whose path starts with prefix.
 func (c Change) HasPrefix(prefix string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return strings.HasPrefix(f.Path, prefix) })
 }

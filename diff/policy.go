@@ -8,82 +8,86 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Policy is what a cluster's authors have decided about its plans. The zero value is the
-// default.
+// Policy holds the settings and observations that affect a plan, other than the two topologies. The zero value is the default.
 type Policy struct {
-	// KeepUnwanted leaves what is ours and no longer wanted where it is, and tells it.
+	// KeepUnwanted disables pruning: owned resources that are no longer desired are listed in [Plan.Kept] instead of being
+	// deleted.
 	KeepUnwanted bool
-	// Now is when AWS was checked. Without it no instance is too old.
+	// Now is when AWS was observed. If it is zero, no instance is replaced because of its age.
 	Now time.Time
-	// Rolling says from when on, and up to which age, instances of a group may stay.
+	// Rolling holds the rolling update settings of each group, including its roll-at times and maximum instance age.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Enlarged are the etcd volumes that are larger than any manifests asked for. They are not shrunk unless ReplaceVolumes has them.
+	// Enlarged holds the etcd volumes that are larger than any version of the manifests asked for. They are not replaced by
+	// smaller ones unless ReplaceVolumes lists them.
 	Enlarged map[topology.Ref]bool
-	// Restoring says that a restore gives all etcd members new volumes, so that any control-plane group may change its zone.
+	// Restoring is set during an etcd restore. All members then get new volumes, so any control-plane group may change its
+	// zone.
 	Restoring bool
-	// RestoredAt is when the last restore of etcd began. Workers from before that have seen data that is gone.
+	// RestoredAt is when the last etcd restore began. Workers launched earlier are replaced, because they have seen data that
+	// no longer exists.
 	RestoredAt time.Time
-	// Marked are the ids of instances whose nodes ask to be replaced.
+	// Marked holds the IDs of the instances whose nodes have the annotation kops.k8s.io/needs-update.
 	Marked map[string]bool
-	// ConfirmNetwork is asked about a change of the network plugin, or the end of DNS updates. It returns the value of quorate.dev/confirm that allows it, and
-	// whether that was given. If it is nil, the change is refused.
+	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of
+	// quorate.dev/confirm that allows the change, and whether the user has set that value. If ConfirmNetwork is nil, such
+	// changes are refused.
 	ConfirmNetwork func(from, to string) (value string, confirmed bool)
-	// KeyARNs has the KMS key that each alias of an etcd volume stands for.
+	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
-	// AsFound are the parts of resources that stay as AWS has them, because they have drifted; see [Change.PartOf].
+	// AsFound lists, by resource, the parts that have drifted and are to be left as they are in AWS; see [Change.PartOf].
 	AsFound map[topology.Ref][]string
-	// UnlaunchedUpgrade says that no API server was ever launched with the newer Kubernetes version that some groups have.
+	// UnlaunchedUpgrade is set if some groups have a newer Kubernetes version, but no API server was ever launched with it.
 	UnlaunchedUpgrade bool
-	// Deferred are groups whose instances keep the template that they have for now, or that are not made yet,
-	// each with the reason. What else differs in them is a change all the same.
+	// Deferred maps groups to the reason why they keep their current template for now, or are not created yet. Their other
+	// fields are compared as usual.
 	Deferred map[topology.Ref]string
 	// Unmanaged is the result of [FindUnmanaged].
 	Unmanaged []Unmanaged
-	// Lifecycles say which resources are only compared, or ignored.
+	// Lifecycles are the lifecycle overrides, which make Quorate only validate a resource, or ignore it.
 	Lifecycles topology.LifecycleOverrides
-	// Blocked are the groups whose image is deregistered, each with the reason. They keep their launch template, and none of
-	// their instances is replaced.
+	// Blocked maps each group whose image is deregistered to the condition that says so. Such a group keeps its launch
+	// template, and none of its instances is replaced.
 	Blocked map[topology.Ref]condition.Condition
-	// ReplaceVolumes has the ids of the etcd volumes that the author wants replaced, and Holders those of the instances that
-	// etcd volumes are attached to.
+	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. Holders maps etcd volumes to the
+	// IDs of the instances that they are attached to.
 	ReplaceVolumes, Holders map[topology.Ref]string
-	// Stopped says that the manifests have the whole cluster at zero.
+	// Stopped is set if the manifests scale the whole cluster to zero.
 	Stopped bool
 
-	want, have topology.Topology // of the plan that is being made
-	// markedByAddon says by instance id why an addon will mark its node; see predictAddonRolls.
+	want, have topology.Topology // the topologies being compared; set by Between
+	// markedByAddon maps instance IDs to the reason why an addon update will mark the node; see predictAddonRolls.
 	markedByAddon map[string]string
 }
 
-const unwantedKept = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
+const pruneDisabledReason = "it belongs to the cluster, and is no longer in the manifest, but quorate.dev/prune is \"false\"; remove it by hand, or the annotation"
 
-// keeps is why an unwanted resource stays; empty if it goes.
-func (p Policy) keeps(want topology.Topology, have topology.Resource) string {
-	keep := cmp.Or(rows[have.Ref().Kind].keep, recordKept(have))
-	if keep == "" && p.KeepUnwanted && !isSetting(want, have) {
-		keep = unwantedKept
+// keepReason returns the reason to keep a resource that is no longer desired, or "" if it can be deleted.
+func (p Policy) keepReason(want topology.Topology, have topology.Resource) string {
+	reason := cmp.Or(kindRules[have.Ref().Kind].keepReason, recordKeepReason(have))
+	if reason == "" && p.KeepUnwanted && !isSetting(want, have) {
+		reason = pruneDisabledReason
 	}
-	return keep
+	return reason
 }
 
-// isSetting reports whether a resource is no more than a setting of one that is wanted. A
-// narrowed access list must narrow under every policy.
+// isSetting reports whether a resource is only a setting of a parent resource that stays, such as a rule of a security group.
+// Settings are deleted even if pruning is disabled, so that narrowing an access list always takes effect.
 func isSetting(want topology.Topology, have topology.Resource) bool {
-	var of topology.Ref
+	var parent topology.Ref
 	switch have := have.(type) {
 	case topology.SecurityGroupRule:
-		of = have.Group
+		parent = have.Group
 	case topology.Listener:
-		of = have.LoadBalancer
+		parent = have.LoadBalancer
 	case topology.LifecycleHook:
-		of = have.Group
+		parent = have.Group
 	case topology.ScalingPolicy:
-		of = have.Group
+		parent = have.Group
 	case topology.ScheduledAction:
-		of = have.Group
+		parent = have.Group
 	default:
 		return false
 	}
-	_, wanted := want.Get(of)
-	return wanted || of.Kind == topology.KindGiven
+	_, wanted := want.Get(parent)
+	return wanted || parent.Kind == topology.KindGiven
 }

@@ -1,6 +1,6 @@
 package diff
 
-var queueFields = []field{
-	on(InPlace, "retention", "policy"),
+var queueFields = []fieldComparator{
+	compareFields(InPlace, "retention", "policy"),
 	missingTags,
 }

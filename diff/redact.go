@@ -11,29 +11,33 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// redacted stands for a secret value in a [SecurityFinding].
+// redacted replaces a secret value in a [SecurityFinding].
 const redacted = "(redacted)"
 
 const (
-	secretWord = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
-	// secretText ends at what a shell would act on, so that a pull request cannot hide a command by calling it a password.
-	secretText = "[^\\s\"'`$;|&<>()\\\\]+"
+	secretWordPattern = `(?:password|passwd|passphrase|token|secret|credentials?|licen[cs]e|(?:api|access|secret|private|licen[cs]e|auth)[-_]?key)`
+	// secretValuePattern stops at shell metacharacters, so that a pull request cannot hide a command by labelling it a
+	// password.
+	secretValuePattern = "[^\\s\"'`$;|&<>()\\\\]+"
 )
 
 var (
-	secretKey = regexp.MustCompile(`(?i)` + secretWord + `$|[-_]key$|(^|[-_])(pass|pwd)$|^auth$`)
-	// secretsInText keep their first and second group.
-	secretsInText = []*regexp.Regexp{
+	secretKeyPattern = regexp.MustCompile(`(?i)` + secretWordPattern + `$|[-_]key$|(^|[-_])(pass|pwd)$|^auth$`)
+	// inlineSecretPatterns match secrets within a string. Redaction keeps the two capture groups and replaces what is between
+	// them.
+	inlineSecretPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(-----BEGIN [A-Z ]*PRIVATE KEY-----\s*)(?:[A-Za-z0-9+/=]{16,}\s+)+(?:[A-Za-z0-9+/=]+\s+)?(-----END)?`),
-		regexp.MustCompile(`(?i)((?:` + secretWord + `|[-_]key|\b(?:auth|key))["']?[ \t]*[=:][ \t]*["']?|--?[a-z-]*` + secretWord + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretText + `()`),
+		regexp.MustCompile(`(?i)((?:` + secretWordPattern + `|[-_]key|\b(?:auth|key))["']?[ \t]*[=:][ \t]*["']?|--?[a-z-]*` + secretWordPattern + `[ \t]+["']?|\b(?:Bearer|Basic) )` + secretValuePattern + `()`),
 		regexp.MustCompile(`((?:^|://|\s)[\w.-]+:)[^\s/@:$;|&]+(@[\w.-]+(?:$|[^\w.:-]|:\d+(?:$|[^\w])))`),
 		regexp.MustCompile(`()\b(?:gh[pousr]_\w{20,}|glpat-[\w-]{20,}|xox[a-z]-[\w-]{10,}|eyJ[\w-]{10,}\.[\w-]+\.[\w-]+)()`),
 	}
 )
 
-// showValue formats the value of a field as YAML, or a text as it is, without secret values.
-func showValue(path []string, value any) string {
-	if fields, isMap := value.(map[string]any); value == nil || isMap && fields == nil {
+// formatRedacted formats the value of the field at path, with secrets redacted. A string is returned as it is, and any other
+// value as YAML.
+func formatRedacted(path []string, value any) string {
+	fields, isMap := value.(map[string]any)
+	if value == nil || isMap && fields == nil {
 		return ""
 	}
 	key := ""
@@ -41,7 +45,7 @@ func showValue(path []string, value any) string {
 		key = path[len(path)-1]
 	}
 	value = redactValue(key, value)
-	if text, is := value.(string); is {
+	if text, ok := value.(string); ok {
 		return text
 	}
 	var b strings.Builder
@@ -53,7 +57,7 @@ func showValue(path []string, value any) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// redactValue returns a copy of the value of a field.
+// redactValue returns a copy of the value of the field named key, with secrets redacted.
 func redactValue(key string, value any) any {
 	switch value := value.(type) {
 	case map[string]any:
@@ -68,11 +72,11 @@ func redactValue(key string, value any) any {
 		}
 		return items
 	case string:
-		if secretKey.MatchString(key) {
+		if secretKeyPattern.MatchString(key) {
 			return redacted
 		}
 		return redactText(value)
-	case map[any]any: // some key is not a text
+	case map[any]any: // a map with non-string keys
 		fields := map[string]any{}
 		for k, v := range value {
 			fields[fmt.Sprint(k)] = v
@@ -82,10 +86,12 @@ func redactValue(key string, value any) any {
 	return value
 }
 
+// redactFields returns a copy of a map with secrets redacted, including the data of a Kubernetes Secret.
 func redactFields(original map[string]any) map[string]any {
 	fields := maps.Clone(original)
 	// A file asset is shown decoded: a reviewer cannot read base64, and it could hold a private key.
-	if text, err := base64.StdEncoding.DecodeString(textAt(fields, "content")); fields["isBase64"] == true && err == nil && utf8.Valid(text) {
+	text, err := base64.StdEncoding.DecodeString(stringAt(fields, "content"))
+	if fields["isBase64"] == true && err == nil && utf8.Valid(text) {
 		delete(fields, "content")
 		fields["content (decoded)"] = string(text)
 	}
@@ -100,8 +106,8 @@ func redactFields(original map[string]any) map[string]any {
 			fields[key] = names
 		case key == "kubectl.kubernetes.io/last-applied-configuration": // it repeats the data of a Secret
 			fields[key] = redacted
-		case key == "value": // of an environment variable
-			fields[key] = redactValue(textAt(original, "name"), value)
+		case key == "value": // an environment variable, whose name says whether the value is secret
+			fields[key] = redactValue(stringAt(original, "name"), value)
 		default:
 			fields[key] = redactValue(key, value)
 		}
@@ -110,7 +116,7 @@ func redactFields(original map[string]any) map[string]any {
 }
 
 func redactText(text string) string {
-	for _, secret := range secretsInText {
+	for _, secret := range inlineSecretPatterns {
 		text = secret.ReplaceAllString(text, "${1}"+redacted+"${2}")
 	}
 	return text

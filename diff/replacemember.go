@@ -9,30 +9,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// MinMembersToReplace is the smallest etcd cluster in which etcd-manager replaces a member, and in which the others are a majority.
+// MinMembersToReplace is the smallest etcd cluster size at which etcd-manager replaces a member, and at which the remaining
+// members still have quorum.
 const MinMembersToReplace = 3
 
-// A MemberReplacement gives the etcd members of one control-plane node new, empty volumes under the same names. The changes
-// of those volumes have the effect [Replace], and share one value. See ADR 46.
+// A MemberReplacement gives the etcd members of one control-plane node new, empty volumes under the same names. The changes to
+// those volumes have the effect [Replace], and point to the same MemberReplacement. See ADR 46.
 type MemberReplacement struct {
-	// From is the group that has the members now, as AWS has it.
+	// From is the group that runs the members now, in its actual state.
 	From topology.AutoScalingGroup
-	// To is the group that gets them, as it is wanted. It is the same group, or one that the plan creates.
+	// To is the group that will run the members, in its desired state. It is either the same group or one that the plan
+	// creates.
 	To topology.AutoScalingGroup
 }
 
-// ReplacesMembersOf reports whether the plan takes the node of a group out to replace its etcd members.
+// ReplacesMembersOf reports whether the plan replaces the etcd members on the group's node, which takes that node out of
+// service.
 func (p Plan) ReplacesMembersOf(group topology.Ref) bool {
 	return slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Member != nil && c.Member.From.Ref() == group })
 }
 
-// ReplacedVolumes are the changes of the volumes that are replaced on the node of a group.
+// ReplacedVolumes returns the changes that replace etcd volumes on the group's node.
 func (p Plan) ReplacedVolumes(group topology.Ref) []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return c.Member == nil || c.Member.From.Ref() != group })
 }
 
-// BeforeReplacements returns want with the control-plane nodes that are yet to be replaced where they run now. The gate
-// must observe that, and not nodes that do not exist. The result may refer to resources that it lacks.
+// BeforeReplacements returns want with the pending member replacements undone, so that those control-plane groups and volumes
+// are where they run now. The quorum gate must observe these nodes, not ones that do not exist yet. The result may have
+// dangling references.
 func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 	for _, c := range p.Changes {
 		if c.Member == nil {
@@ -41,7 +45,8 @@ func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 		old, _ := c.Have.(topology.Volume)
 		want = want.Swap(c.Member.To.Ref(), c.Member.From)
 		for _, v := range topology.EtcdVolumes(want) {
-			// A volume that was lost, or replaced before a crash, stays with the others of its node.
+			// A volume that was lost, or that was replaced before a crash, is put in the same zone as the other volumes of its
+			// node.
 			if v.Ref() == c.Ref || v.Member == old.Member && slices.Contains(c.Member.To.Zones, v.Zone) {
 				v.Zone = old.Zone
 				want = want.Swap(v.Ref(), v)
@@ -51,7 +56,8 @@ func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 	return want
 }
 
-// requestedReplacement is the field of a volume that quorate.dev/replace-volume names.
+// requestedReplacement returns a change to the "id" field if quorate.dev/replace-volume names the volume. The change starts out
+// forbidden; planMemberReplacements allows it if the member can be replaced.
 func (p Policy) requestedReplacement(ref topology.Ref) []FieldChange {
 	id := p.ReplaceVolumes[ref]
 	if id == "" {
@@ -60,44 +66,48 @@ func (p Policy) requestedReplacement(ref topology.Ref) []FieldChange {
 	return []FieldChange{{Path: "id", Have: id, Want: "a new volume", Effect: Forbid, Reason: condition.Of(condition.MemberNotReplaceable, "volume", id)}}
 }
 
-// needsNewVolume reports whether the table forbids a change only because AWS cannot make it to an existing volume.
-// Encryption is never removed: an account that encrypts by default would have its volumes replaced for ever.
+// needsNewVolume reports whether c is forbidden only because AWS cannot apply it to an existing volume. Removing encryption
+// does not qualify: in an account that encrypts by default, the volumes would be replaced forever.
 func (p Policy) needsNewVolume(c Change) bool {
 	want, isVolume := c.Want.(topology.Volume)
-	shrinksUnasked := c.Has("sizeGiB") && p.Enlarged[c.Ref] && p.ReplaceVolumes[c.Ref] == ""
-	if !isVolume || c.Effect != Forbid || len(c.Fields) == 0 || shrinksUnasked {
+	if !isVolume || c.Effect != Forbid || len(c.Fields) == 0 {
+		return false
+	}
+	isUnrequestedShrink := c.Has("sizeGiB") && p.Enlarged[c.Ref] && p.ReplaceVolumes[c.Ref] == ""
+	if isUnrequestedShrink {
 		return false
 	}
 	return !slices.ContainsFunc(c.Fields, func(f FieldChange) bool {
-		possible := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) || f.Path == "encrypted" && want.Encrypted
-		return f.Effect == Forbid && !possible
+		fixedByNewVolume := slices.Contains([]string{"id", "zone", "sizeGiB", "kmsKey"}, f.Path) || f.Path == "encrypted" && want.Encrypted
+		return f.Effect == Forbid && !fixedByNewVolume
 	})
 }
 
-// planMemberReplacements turns the changes that AWS cannot make to a volume into replacements of its member, where that is
-// safe. With too few members they stay forbidden for the reason in the table.
+// planMemberReplacements turns the changes that AWS cannot apply to an existing volume into etcd member replacements, where
+// that is safe. If etcd has too few members, the changes stay forbidden with the reason from volumeFields.
 func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	if p.Restoring {
 		for i := range plan.Changes {
 			p.allowVacatedGroup(plan, &plan.Changes[i], have, instances)
 			if c := &plan.Changes[i]; p.needsNewVolume(*c) {
-				c.allow(Replace) // the restore does it
+				c.allowAs(Replace) // the restore replaces the volume
 			}
 		}
 	}
 	if p.Restoring || !p.hasMembersToSpare(have) {
 		return
 	}
-	seats := topology.SeatsOf(have, func(v topology.Volume) topology.Ref {
-		if i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.Holders[v.Ref()] }); i >= 0 && instances[i].Role == topology.ControlPlane {
+	volumesByGroup := topology.SeatsOf(have, func(v topology.Volume) topology.Ref {
+		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.Holders[v.Ref()] })
+		if i >= 0 && instances[i].Role == topology.ControlPlane {
 			return instances[i].Group
 		}
 		return topology.Ref{}
 	})
-	for _, ref := range slices.SortedFunc(maps.Keys(seats), topology.CompareRefs) {
+	for _, ref := range slices.SortedFunc(maps.Keys(volumesByGroup), topology.CompareRefs) {
 		from, _ := topology.Find[topology.AutoScalingGroup](have, ref)
-		if slices.ContainsFunc(seats[ref], func(v topology.Volume) bool { return p.needsNewVolume(plan.Change(v.Ref())) }) {
-			p.planNode(plan, have, from, seats[ref])
+		if slices.ContainsFunc(volumesByGroup[ref], func(v topology.Volume) bool { return p.needsNewVolume(plan.Change(v.Ref())) }) {
+			p.planNodeReplacement(plan, have, from, volumesByGroup[ref])
 		}
 	}
 	for i := range plan.Changes {
@@ -105,24 +115,31 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 	}
 }
 
+// hasMembersToSpare reports whether every etcd cluster is large enough to have a member replaced.
 func (p Policy) hasMembersToSpare(have topology.Topology) bool {
 	volumes := topology.EtcdVolumes(have)
 	return len(volumes) > 0 && !slices.ContainsFunc(volumes, func(v topology.Volume) bool { return len(v.Members) < MinMembersToReplace })
 }
 
-func (p Policy) planNode(plan *Plan, have topology.Topology, from topology.AutoScalingGroup, volumes []topology.Volume) {
-	to, refusal := p.findSuccessor(*plan, from, volumes)
+// planNodeReplacement plans the replacement of those volumes of one control-plane node that need it. If the replacement is not
+// possible, their changes stay forbidden and get the reason.
+func (p Policy) planNodeReplacement(plan *Plan, have topology.Topology, from topology.AutoScalingGroup, volumes []topology.Volume) {
+	to, refusal := p.findDestinationGroup(*plan, from, volumes)
 	if refusal.Code == "" {
 		refusal = p.checkReplacement(*plan, have, from, to)
 	}
 	member := &MemberReplacement{From: from, To: to}
 	for i := range plan.Changes {
 		c := &plan.Changes[i]
-		switch ofNode := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref }); {
-		case ofNode && p.needsNewVolume(*c) && refusal.Code == "":
-			c.allow(Replace)
-			c.Member, c.Reason = member, describeReplacement(*c, *member)
-		case refusal.Code != "" && (ofNode && p.needsNewVolume(*c) || c.Ref == from.Ref() && c.Effect == Forbid):
+		isNodeVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return v.Ref() == c.Ref })
+		needsReplacement := isNodeVolume && p.needsNewVolume(*c)
+		isForbiddenGroupChange := c.Ref == from.Ref() && c.Effect == Forbid
+		switch {
+		case needsReplacement && refusal.Code == "":
+			c.allowAs(Replace)
+			c.Reason = describeReplacement(*c, *member)
+			c.Member = member
+		case refusal.Code != "" && (needsReplacement || isForbiddenGroupChange):
 			c.Reason = refusal
 			for j := range c.Fields {
 				c.Fields[j].Reason = condition.Condition{}
@@ -131,16 +148,15 @@ func (p Policy) planNode(plan *Plan, have topology.Topology, from topology.AutoS
 	}
 }
 
-// allow gives the forbidden fields of a change another effect.
-func (c *Change) allow(effect Effect) {
+// allowAs gives every forbidden field of the change the given effect instead, and recomputes the effect of the change.
+func (c *Change) allowAs(effect Effect) {
 	for i, f := range c.Fields {
 		if f.Effect == Forbid {
-			c.Fields[i].Effect, c.Fields[i].Reason = effect, condition.Condition{}
+			c.Fields[i].Effect = effect
+			c.Fields[i].Reason = condition.Condition{}
 		}
 	}
-	c.Effect = None
-	c.Reason = condition.Condition{}
-	c.settle()
+	c.recomputeEffect()
 }
 
 func describeReplacement(c Change, m MemberReplacement) condition.Condition {
@@ -148,9 +164,10 @@ func describeReplacement(c Change, m MemberReplacement) condition.Condition {
 	return condition.Of(condition.MemberReplaced, "member", old.Member, "etcd", old.EtcdCluster, "from", old.Zone, "to", m.To.Zones[0])
 }
 
-// findSuccessor returns the group that is to run the members of a node. The manifests do not decide that: any control-plane
-// instance of a zone attaches any volume in it.
-func (p Policy) findSuccessor(plan Plan, from topology.AutoScalingGroup, volumes []topology.Volume) (topology.AutoScalingGroup, condition.Condition) {
+// findDestinationGroup returns the control-plane group that will run the members on the given volumes. It goes by zone, not by
+// the group that the manifests name, because a control-plane instance attaches any etcd volume in its zone. The condition is
+// non-zero if the volumes and the group would not all end up in one zone.
+func (p Policy) findDestinationGroup(plan Plan, from topology.AutoScalingGroup, volumes []topology.Volume) (topology.AutoScalingGroup, condition.Condition) {
 	var zones, members []string
 	for _, v := range volumes {
 		if want, wanted := topology.Find[topology.Volume](p.want, v.Ref()); wanted {
@@ -158,13 +175,13 @@ func (p Policy) findSuccessor(plan Plan, from topology.AutoScalingGroup, volumes
 			members = append(members, fmt.Sprintf("%s of etcd %s", v.Member, v.EtcdCluster))
 		}
 	}
-	split := condition.Of(condition.MembersMoveTogether, "group", from.Tags[topology.TagGroup], "members", text(members))
+	mustMoveTogether := condition.Of(condition.MembersMoveTogether, "group", from.Tags[topology.TagGroup], "members", formatValue(members))
 	if len(slices.Compact(zones)) != 1 {
-		return topology.AutoScalingGroup{}, split
+		return topology.AutoScalingGroup{}, mustMoveTogether
 	}
 	if same, stays := topology.Find[topology.AutoScalingGroup](p.want, from.Ref()); stays {
 		if !slices.Contains(same.Zones, zones[0]) {
-			return same, split
+			return same, mustMoveTogether
 		}
 		return same, condition.Condition{}
 	}
@@ -174,31 +191,33 @@ func (p Policy) findSuccessor(plan Plan, from topology.AutoScalingGroup, volumes
 			return g, condition.Condition{}
 		}
 	}
-	return topology.AutoScalingGroup{}, split
+	return topology.AutoScalingGroup{}, mustMoveTogether
 }
 
-// checkReplacement says why etcd-manager would not take the empty volume in; zero if it would.
+// checkReplacement returns the reason why the members cannot be replaced now, or the zero condition. A replacement cannot be
+// combined with a stop, a start or a version change, and every etcd-manager must be recent enough to accept an empty volume.
 func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to topology.AutoScalingGroup) condition.Condition {
 	groups := topology.ControlPlaneGroups(have)
-	newest := 0
-	running := 0
+	newestMinor := 0
+	runningGroups := 0
 	for _, g := range groups {
 		minor, _ := topology.Minor(g.KubernetesVersion)
-		newest = max(newest, minor)
-		running = running + min(g.Max, 1)
+		newestMinor = max(newestMinor, minor)
+		runningGroups += min(g.Max, 1)
 	}
 	minor, _ := topology.Minor(to.KubernetesVersion)
 	switch {
-	case p.Stopped || running == 0:
+	case p.Stopped || runningGroups == 0:
 		return condition.Of(condition.MemberReplacementMixed, "what", "stops or starts the cluster")
-	case from.Name != to.Name && minor > newest:
+	case from.Name != to.Name && minor > newestMinor:
 		return condition.Of(condition.MemberReplacementMixed, "what", "upgrades Kubernetes")
 	case slices.ContainsFunc(plan.Changes, func(c Change) bool {
 		return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return c.Ref.Kind == topology.KindStoreFile && f.Setting == "etcdVersion" })
 	}):
 		return condition.Of(condition.MemberReplacementMixed, "what", "changes the version of etcd")
 	}
-	// Any node may lead the managers. A group that stays launches the new instance from the template that it has.
+	// Any node can be the etcd-manager leader, so all groups are checked. A group that stays launches the new instance from its
+	// current template.
 	if from.Name != to.Name {
 		groups = append(slices.DeleteFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Name == from.Name }), to)
 	}
@@ -210,7 +229,8 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 	return condition.Condition{}
 }
 
-// CheckEtcdManager returns a condition unless instances that boot from the files replace a member whose volume is empty.
+// CheckEtcdManager returns a condition if the etcd-manager version in the boot files is unknown, or too old to replace a member
+// whose volume is empty. Otherwise it returns the zero condition.
 func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition.Condition {
 	switch version := topology.EtcdManagerVersion(files); {
 	case version == "":
@@ -221,7 +241,8 @@ func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition
 	return condition.Condition{}
 }
 
-// allowVacatedGroup lets a control-plane group change its zone, or be deleted, if its members leave it or have left it.
+// allowVacatedGroup lifts the ban on moving a control-plane group to another zone, or on deleting it, if its etcd members are
+// leaving it or have already left.
 func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology, instances []topology.Instance) {
 	group, _ := c.Have.(topology.AutoScalingGroup)
 	if c.Effect != Forbid || group.Role != topology.ControlPlane || p.Stopped {
@@ -229,18 +250,21 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 	}
 	volumes := topology.EtcdVolumes(have)
 	hasVolume := slices.ContainsFunc(volumes, func(v topology.Volume) bool { return slices.Contains(group.Zones, v.Zone) })
-	vacated := p.Restoring || !hasVolume || group.Min == 0 && group.Max > 0
+	isScaledDown := group.Min == 0 && group.Max > 0
+	vacated := p.Restoring || !hasVolume || isScaledDown
 	if !plan.ReplacesMembersOf(c.Ref) && !vacated {
 		return
 	}
 	switch c.Reason.Code {
 	case condition.ControlPlaneMoves:
-		if !slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Effect == Forbid && f.Path != "subnets" }) && !hasInstanceIn(c.Want, instances) {
-			c.allow(InPlace)
+		hasOtherForbiddenField := slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.Effect == Forbid && f.Path != "subnets" })
+		if !hasOtherForbiddenField && !hasInstanceInWantedZone(c.Want, instances) {
+			c.allowAs(InPlace)
 		}
-	case condition.EtcdMembersLeave:
+	case condition.EtcdScaleDown:
 		renames := slices.ContainsFunc(plan.Changes, func(other Change) bool { return other.Effect == Forbid && other.Has("members") })
-		if renames || len(volumes) > 0 && len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members) {
+		tooFewGroups := len(volumes) > 0 && len(topology.ControlPlaneGroups(p.want)) < len(volumes[0].Members)
+		if renames || tooFewGroups {
 			return
 		}
 		c.Effect = Delete
@@ -248,8 +272,9 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 	}
 }
 
-// hasInstanceIn reports that the instance of a group already runs in the wanted zone: then only the group was edited in AWS.
-func hasInstanceIn(want topology.Resource, instances []topology.Instance) bool {
+// hasInstanceInWantedZone reports whether an instance of the group already runs in one of its desired zones. If so, the node
+// has not moved, and only the group was edited in AWS.
+func hasInstanceInWantedZone(want topology.Resource, instances []topology.Instance) bool {
 	group, _ := want.(topology.AutoScalingGroup)
 	return slices.ContainsFunc(topology.Members(group.Ref(), instances), func(m topology.Instance) bool { return slices.Contains(group.Zones, m.Zone) })
 }

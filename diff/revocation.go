@@ -9,36 +9,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// markRevocations finds the rules whose deletion only revokes access from outside, so that it need not wait for a rollout.
+// markRevocations sets Revokes on the deletions of ingress rules that only revoke outside access, so that they need not wait
+// for a rollout. It also warns if the Kubernetes API is closed to a source, since Quorate itself may connect from there.
 func (p *Plan) markRevocations(want topology.Topology, instances []topology.Instance) {
 	wanted := topology.Of[topology.SecurityGroupRule](want)
 	var apiSources []string
 	for i, c := range p.Changes {
 		rule, isRule := c.Have.(topology.SecurityGroupRule)
-		if !isRule || c.Effect != Delete || rule.Direction != topology.Ingress || !rule.Peer.IsZero() {
+		if !isRule || c.Effect != Delete {
 			continue
 		}
-		foreign := c.Reason.Code == condition.UnmanagedRemovalRequested
-		p.Changes[i].Revokes = !isUsedByNodes(rule, wanted, instances) && (foreign || !hasMoved(rule, wanted))
+		if rule.Direction != topology.Ingress || !rule.Peer.IsZero() {
+			continue
+		}
+		unmanaged := c.Reason.Code == condition.UnmanagedRemovalRequested
+		p.Changes[i].Revokes = !isUsedByNodes(rule, wanted, instances) && (unmanaged || !hasMoved(rule, wanted))
 		if isAPIRule(rule) && !hasMoved(rule, wanted) && describeExposure(rule, want) != "" {
 			apiSources = append(apiSources, cmp.Or(rule.PrefixList, rule.CIDR.String()))
 		}
 	}
-	if slices.Sort(apiSources); len(apiSources) > 0 {
+	slices.Sort(apiSources)
+	if len(apiSources) > 0 {
 		p.Warnings = append(p.Warnings, "the Kubernetes API is closed to "+strings.Join(slices.Compact(apiSources), ", ")+
 			"; if Quorate connects from there, it loses its access, and replaces no node until kubernetesApiAccess has its address again")
 	}
 }
 
+// isAPIRule reports whether the rule covers a Kubernetes API port in the security group of the control plane or its load
+// balancer.
 func isAPIRule(rule topology.SecurityGroupRule) bool {
 	prefix, _, _ := strings.Cut(rule.Group.Name, ".")
-	return slices.ContainsFunc(sensitive, func(s sensitivePorts) bool {
+	return slices.ContainsFunc(sensitivePortRanges, func(s sensitivePorts) bool {
 		return s.service == kubernetesAPI && slices.Contains(s.groups, prefix) && allowsPort(rule, s.from)
 	})
 }
 
-// hasMoved reports that the source gets the same access at another security group, such as that of a new load balancer,
-// or at the API's main port. Its clients need the old rule until their name or listener has moved, too.
+// hasMoved reports whether a desired rule gives the same source the same access elsewhere: in another security group, such as
+// that of a new load balancer, or on the API's main port. Clients need the old rule until the DNS record or listener has moved
+// too.
 func hasMoved(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule) bool {
 	return slices.ContainsFunc(wanted, func(w topology.SecurityGroupRule) bool {
 		if !coversSource(w, rule) {
@@ -56,24 +64,29 @@ func isPassthroughRule(rule topology.SecurityGroupRule) bool {
 	return isAPIRule(rule) && rule.FromPort == apiPassthroughPort && rule.ToPort == apiPassthroughPort
 }
 
-// isUsedByNodes reports that a running instance is in the rule's range, and in none that stays. Nodes never need SSH, and kops
-// never admits them by the range of the whole internet.
+// isUsedByNodes reports whether a running instance relies on the rule: its address is in the rule's CIDR, and no desired rule
+// gives it the same access. Rules for SSH or for the whole internet never count: nodes do not need SSH, and kops does not admit
+// nodes through a /0 range.
 func isUsedByNodes(rule topology.SecurityGroupRule, wanted []topology.SecurityGroupRule, instances []topology.Instance) bool {
 	const sshPort = 22
 	if rule.CIDR.Bits() <= 0 || rule.FromPort == sshPort && rule.ToPort == sshPort {
 		return false
 	}
 	return slices.ContainsFunc(instances, func(m topology.Instance) bool {
-		stays := func(w topology.SecurityGroupRule) bool {
+		admitsInstance := func(w topology.SecurityGroupRule) bool {
 			return w.Group == rule.Group && coversPorts(w, rule) && w.CIDR.Contains(m.PrivateIP)
 		}
-		return !m.Gone() && rule.CIDR.Contains(m.PrivateIP) && !slices.ContainsFunc(wanted, stays)
+		return !m.Gone() && rule.CIDR.Contains(m.PrivateIP) && !slices.ContainsFunc(wanted, admitsInstance)
 	})
 }
 
+// coversPorts reports whether rule wide includes the direction, protocol and ports of rule narrow.
 func coversPorts(wide, narrow topology.SecurityGroupRule) bool {
 	if wide.Direction != narrow.Direction {
 		return false
 	}
-	return wide.Protocol == "-1" || wide.Protocol == narrow.Protocol && wide.FromPort <= narrow.FromPort && narrow.ToPort <= wide.ToPort
+	if wide.Protocol == "-1" { // all protocols and ports
+		return true
+	}
+	return wide.Protocol == narrow.Protocol && wide.FromPort <= narrow.FromPort && narrow.ToPort <= wide.ToPort
 }

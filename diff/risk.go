@@ -9,26 +9,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Risk is the class of what a change can do to those who use the cluster. They are
-// ordered: a plan has the risk of its riskiest change.
+// A Risk classifies how much a change can disrupt the users of a cluster. Risks are ordered, and a plan has the risk of its
+// riskiest change.
 type Risk int
 
 // The risks.
 const (
 	// RiskNothing changes nothing.
 	RiskNothing Risk = iota
-	// RiskMetadata changes tags, which nothing runs by.
+	// RiskMetadata changes only tags, which affects nothing that runs.
 	RiskMetadata
-	// RiskInPlace makes something, or changes what is there without touching an instance.
+	// RiskInPlace creates or updates a resource without touching an instance.
 	RiskInPlace
-	// RiskRolling replaces instances that carry no etcd member.
+	// RiskRolling replaces instances that run no etcd member.
 	RiskRolling
-	// RiskQuorum takes etcd members out, adds them, or removes them.
+	// RiskQuorum stops, adds or removes etcd members.
 	RiskQuorum
-	// RiskDestructive takes away what holds state, instances or addresses, or cuts access; see [FieldChange.CutsAccess].
+	// RiskDestructive deletes a resource that holds state, instances or addresses, or cuts access; see
+	// [FieldChange.CutsAccess].
 	RiskDestructive
-	// RiskSecurity is that of a plan with a [SecurityFinding]. It stands beside the order of the others: [Plan.Risks] has it,
-	// and [Plan.Risk] never returns it.
+	// RiskSecurity applies to a plan with a [SecurityFinding]. It is outside the order of the other risks: [Plan.Risks]
+	// includes it, but [Plan.Risk] never returns it.
 	RiskSecurity
 )
 
@@ -39,13 +40,13 @@ func (r Risk) String() string { return riskNames[r] }
 // MarshalText writes the risk's name.
 func (r Risk) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText parses a risk's name.
 func (r *Risk) UnmarshalText(text []byte) (err error) {
 	*r, err = ParseRisk(string(text))
 	return err
 }
 
-// ParseRisk reads a risk's name.
+// ParseRisk returns the risk with the given name, or an error that lists the valid names.
 func ParseRisk(name string) (Risk, error) {
 	if i := slices.Index(riskNames, name); i >= 0 {
 		return Risk(i), nil
@@ -53,7 +54,7 @@ func ParseRisk(name string) (Risk, error) {
 	return 0, fmt.Errorf("no risk is named %q; they are %s", name, strings.Join(riskNames, ", "))
 }
 
-// Risk is that of the most disruptive change. A plan that only has security findings counts as in place.
+// Risk returns the risk of the most disruptive change. A plan that has only security findings counts as [RiskInPlace].
 func (p Plan) Risk() Risk {
 	risk := RiskNothing
 	for r := range p.Risks() {
@@ -65,7 +66,7 @@ func (p Plan) Risk() Risk {
 	return risk
 }
 
-// RiskLabel is the risk as a status line shows it: "rolling", or "security, rolling".
+// RiskLabel formats the plan's risk for a status line, such as "rolling" or "security, rolling".
 func (p Plan) RiskLabel() string {
 	if len(p.Security) > 0 {
 		return RiskSecurity.String() + ", " + p.Risk().String()
@@ -73,32 +74,34 @@ func (p Plan) RiskLabel() string {
 	return p.Risk().String()
 }
 
-// Relax adds the groups whose settings allow more than the approved ones. That changes nothing in AWS, but has the risk of a
-// roll of the group: the next repair goes by it. A group without approved settings is new, or was never recorded.
+// Relax records the groups whose rolling update settings are more permissive than the approved ones. Such a change does nothing
+// in AWS, but it has the same risk as rolling the group, because the next repair uses the new settings. Groups without approved
+// settings are skipped: they are new, or were never recorded.
 func (p *Plan) Relax(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, group.Max) {
-			p.relaxed = append(p.relaxed, group)
+			p.relaxedGroups = append(p.relaxedGroups, group)
 			p.Notes = append(p.Notes, Note{Ref: group.Ref(), Text: "its rollingUpdate or annotations allow more than before, which needs the approval of a roll"})
 		}
 	}
 }
 
-// Relaxes reports whether [Plan.Relax] found a group.
-func (p Plan) Relaxes() bool { return len(p.relaxed) > 0 }
+// Relaxes reports whether the plan makes any group's rolling update settings more permissive than the approved ones.
+func (p Plan) Relaxes() bool { return len(p.relaxedGroups) > 0 }
 
-// Risks counts the changes by risk, with the rollouts that addons will cause, and the relaxed groups that do not roll.
+// Risks counts the plan's changes by risk. It includes the rollouts that addon updates will cause, and the groups whose
+// rolling update settings become more permissive, unless they roll anyway.
 func (p Plan) Risks() map[Risk]int {
 	p = p.WithAddonRolls()
-	running := p.running()
+	hasControlPlane := p.hasExistingControlPlane()
 	counts := map[Risk]int{}
 	for _, c := range p.Changes {
-		counts[max(c.risk(running), p.scalesIn(c))]++
-		if c.Member != nil { // it is destructive, and a rule for changes that affect quorum applies as well
+		counts[max(c.baseRisk(hasControlPlane), p.scaleInRisk(c))]++
+		if c.Member != nil { // a member replacement is destructive, but approval rules for quorum must apply too
 			counts[RiskQuorum]++
 		}
 	}
-	if p.Stops() { // every workload goes down, so a rule for any of the three highest risks applies
+	if p.Stops() { // every workload goes down, so approval rules for destructive changes apply too
 		counts[RiskDestructive]++
 	}
 	if slices.ContainsFunc(p.Changes, Change.Restores) { // all etcd members and all workers are replaced, too
@@ -108,24 +111,27 @@ func (p Plan) Risks() map[Risk]int {
 	if len(p.Security) > 0 {
 		counts[RiskSecurity] = len(p.Security)
 	}
-	for _, group := range p.relaxed {
+	for _, group := range p.relaxedGroups {
 		if p.Change(group.Ref()).Effect != Roll {
-			counts[Change{Effect: Roll, Want: group}.risk(running)]++
+			counts[Change{Effect: Roll, Want: group}.baseRisk(hasControlPlane)]++
 		}
 	}
 	return counts
 }
 
-// Risks lists all there are, the least first.
+// Risks returns all risks in ascending order.
 func Risks() []Risk {
 	return []Risk{RiskNothing, RiskMetadata, RiskInPlace, RiskRolling, RiskQuorum, RiskDestructive, RiskSecurity}
 }
 
-// RiskOf is the risk of one change of the plan.
-func (p Plan) RiskOf(c Change) Risk { return max(c.risk(p.running()), p.scalesIn(c), p.addonRisk(c)) }
+// RiskOf returns the risk of one of the plan's changes.
+func (p Plan) RiskOf(c Change) Risk {
+	return max(c.baseRisk(p.hasExistingControlPlane()), p.scaleInRisk(c), p.addonRisk(c))
+}
 
-// scalesIn is the risk of a schedule, a scaling policy or a shorter lifetime for a group that exists: AWS may end its instances by them.
-func (p Plan) scalesIn(c Change) Risk {
+// scaleInRisk returns RiskRolling if c gives an existing group a scheduled action, a scaling policy or a shorter instance
+// lifetime, because AWS may then terminate its instances. Otherwise it returns RiskNothing.
+func (p Plan) scaleInRisk(c Change) Risk {
 	var group topology.Ref
 	switch want := c.Want.(type) {
 	case topology.ScheduledAction:
@@ -134,7 +140,9 @@ func (p Plan) scalesIn(c Change) Risk {
 		group = want.Group
 	case topology.AutoScalingGroup:
 		have, _ := c.Have.(topology.AutoScalingGroup)
-		if from, to := have.MaxInstanceLifetime, want.MaxInstanceLifetime; to > 0 && (from == 0 || to < from) {
+		from := have.MaxInstanceLifetime
+		to := want.MaxInstanceLifetime
+		if to > 0 && (from == 0 || to < from) { // zero means unlimited
 			group = c.Ref
 		}
 	}
@@ -144,45 +152,48 @@ func (p Plan) scalesIn(c Change) Risk {
 	return RiskRolling
 }
 
-// running reports that there is a control plane already. Another member changes the tags of the volumes that
-// there are: each lists them all. A volume that is made where no group is made is one that was lost.
-func (p Plan) running() bool {
-	made := map[string]bool{} // zones
+// hasExistingControlPlane infers from the changes whether the cluster already has a control plane. There are two signs. An
+// existing etcd volume or control-plane group changes: adding a member does that, because the tags of each volume list all
+// members. Or an etcd volume is created in a zone that gets no new group, which means that it replaces a lost volume.
+func (p Plan) hasExistingControlPlane() bool {
+	hasNewGroup := map[string]bool{} // by zone
 	for _, c := range p.Changes {
-		if group, ok := c.Want.(topology.AutoScalingGroup); ok && c.Effect == Create && controlPlane(group) {
+		if group, ok := c.Want.(topology.AutoScalingGroup); ok && c.Effect == Create && isControlPlaneGroup(group) {
 			for _, zone := range group.Zones {
-				made[zone] = true
+				hasNewGroup[zone] = true
 			}
 		}
 	}
 	return slices.ContainsFunc(p.Changes, func(c Change) bool {
 		volume, ok := c.Want.(topology.Volume)
-		lost := ok && c.Effect == Create && etcdVolume(volume) && !made[volume.Zone]
-		return lost || CarriesMember(c.Have)
+		createsEtcdVolume := ok && c.Effect == Create && isEtcdVolume(volume)
+		replacesLostVolume := createsEtcdVolume && !hasNewGroup[volume.Zone]
+		return replacesLostVolume || CarriesMember(c.Have)
 	})
 }
 
-// CarriesMember reports whether a resource carries a member of etcd.
-func CarriesMember(r topology.Resource) bool { return controlPlane(r) || etcdVolume(r) }
+// CarriesMember reports whether a resource hosts an etcd member: it is a control-plane group or an etcd volume.
+func CarriesMember(r topology.Resource) bool { return isControlPlaneGroup(r) || isEtcdVolume(r) }
 
-func etcdVolume(r topology.Resource) bool {
+func isEtcdVolume(r topology.Resource) bool {
 	volume, ok := r.(topology.Volume)
 	return ok && volume.EtcdCluster != ""
 }
 
-// Destroys reports whether the change takes away what users would miss: what holds state, instances or
-// addresses, be it made anew or not.
-func (c Change) Destroys() bool { return c.Effect >= Replace && c.risk(false) == RiskDestructive }
+// Destroys reports whether the change deletes or replaces a resource that holds state, instances or addresses.
+func (c Change) Destroys() bool { return c.Effect >= Replace && c.baseRisk(false) == RiskDestructive }
 
 // CutsAccess reports whether the field detaches a load balancer, removes a permission, or cuts access to the API.
 func (f FieldChange) CutsAccess() bool {
 	return f.Reason.Code == condition.LoadBalancerDetached || f.Reason.Code == condition.PermissionRemoved || f.CutsAPIAccess()
 }
 
-// risk of one change; running says that there is a control plane already.
-func (c Change) risk(running bool) Risk {
-	switch stops := c.Stops() && c.Effect != Delete; {
-	case stops && controlPlane(c.Have):
+// baseRisk returns the risk of the change on its own, without the rest of the plan. hasControlPlane says whether the cluster
+// already has a control plane, in which case creating an etcd member affects quorum.
+func (c Change) baseRisk(hasControlPlane bool) Risk {
+	stops := c.Stops() && c.Effect != Delete
+	switch {
+	case stops && isControlPlaneGroup(c.Have):
 		return RiskQuorum
 	case stops, c.MovesKarpenter():
 		return RiskRolling
@@ -192,9 +203,9 @@ func (c Change) risk(running bool) Risk {
 	}
 	switch c.Effect {
 	case None, Forbid:
-		return RiskNothing // a forbidden change is not made
+		return RiskNothing // a forbidden change is never applied
 	case Create:
-		if running && CarriesMember(c.Want) {
+		if hasControlPlane && CarriesMember(c.Want) {
 			return RiskQuorum
 		}
 		return RiskInPlace
@@ -204,12 +215,12 @@ func (c Change) risk(running bool) Risk {
 		}
 		return RiskInPlace
 	case Roll:
-		if controlPlane(c.Want) {
+		if isControlPlaneGroup(c.Want) {
 			return RiskQuorum
 		}
 		return RiskRolling
 	case Delete, Replace:
-		if settings[c.Ref.Kind] {
+		if settingKinds[c.Ref.Kind] {
 			return RiskInPlace
 		}
 	case Retire:
@@ -217,14 +228,14 @@ func (c Change) risk(running bool) Risk {
 	return RiskDestructive
 }
 
-func controlPlane(r topology.Resource) bool {
+func isControlPlaneGroup(r topology.Resource) bool {
 	group, ok := r.(topology.AutoScalingGroup)
 	return ok && group.Role == topology.ControlPlane
 }
 
-// settings are the kinds that AWS keeps as resources and users think of as settings of
-// another one: taking one away loses nothing that putting it back would not bring back.
-var settings = map[topology.Kind]bool{
+// settingKinds are the kinds that AWS models as resources, but that users regard as settings of another resource. Deleting one
+// is not destructive, because recreating it restores everything.
+var settingKinds = map[topology.Kind]bool{
 	topology.KindSecurityGroupRule: true,
 	topology.KindEventRule:         true,
 	topology.KindLifecycleHook:     true,

@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var routeTableFields = []field{
-	forbid(condition.Of(condition.AnotherVPC, "what", "a route table"), "vpc"),
-	by(routeChanges),
-	by(associationChanges),
+var routeTableFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a route table"), "vpc"),
+	compareWith(routeChanges),
+	compareWith(associationChanges),
 	missingTags,
 }
 
-// routeChanges asks that every wanted route is there. Others may stay: Kubernetes'
-// cloud controller writes pod routes, and users peer their VPCs.
+// routeChanges returns the desired routes that are missing or have another target. Extra routes are ignored, because the
+// Kubernetes cloud controller adds pod routes, and users add routes for VPC peering.
 func routeChanges(want, have topology.RouteTable) []FieldChange {
 	targets := map[string]string{}
 	for _, r := range have.Routes {

@@ -7,42 +7,41 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var scheduledActionFields = []field{
-	on(InPlace, "recurrence"),
-	judged("timeZone", unsetting("")),
-	on(InPlace, "min", "max"),
-	judged("desired", unsetting(topology.KeepDesired)),
-	judged("end", unsetting("")),
+var scheduledActionFields = []fieldComparator{
+	compareFields(InPlace, "recurrence"),
+	classifyField("timeZone", replaceWhenUnset("")),
+	compareFields(InPlace, "min", "max"),
+	classifyField("desired", replaceWhenUnset(topology.KeepDesired)),
+	classifyField("end", replaceWhenUnset("")),
 }
 
-// unsetting replaces an action that would lose a value: what a call does not say, AWS
-// leaves as it is.
-func unsetting[V comparable](none V) judge[V] {
+// replaceWhenUnset returns a classifier that replaces the scheduled action if the field is cleared, that is, set to unset. An
+// update cannot clear a field, because AWS keeps the values that the request omits.
+func replaceWhenUnset[V comparable](unset V) changeClassifier[V] {
 	return func(want, _ V) (Effect, condition.Condition) {
-		if want == none {
+		if want == unset {
 			return Replace, condition.Condition{}
 		}
 		return InPlace, condition.Condition{}
 	}
 }
 
-// A group is governed by a schedule while its bounds are those that one of its scheduled
-// actions sets. They differ from the manifest's then, and rightly so: the manifest's own
-// bounds are what the group starts with, and what it returns to when no schedule is
-// wanted any more.
+// hasScheduledBounds reports whether a group's min and max were set by one of its scheduled actions. They are then expected to
+// differ from the manifest, whose bounds apply only when the group is created and after the schedule is removed.
 //
-// The rule is strict. Both bounds must be those of one and the same action, and the
-// action must be of ours and still wanted, with the numbers that AWS or the manifest has
-// for it: a commit that changes tomorrow's numbers moves nothing today. Anything else,
-// be it one bound of one action and one of another, or bounds of an action that no manifest
-// wants any more, is drift.
-func setBySchedule(group topology.AutoScalingGroup, want, have topology.Topology) bool {
+// Both bounds must match the same action, and that action must be owned by Quorate and still desired. Either its actual or its
+// desired values may match, so that a commit that changes tomorrow's sizes does not resize the group today. Anything else is
+// drift.
+func hasScheduledBounds(group topology.AutoScalingGroup, want, have topology.Topology) bool {
 	return slices.ContainsFunc(topology.Of[topology.ScheduledAction](want), func(wanted topology.ScheduledAction) bool {
-		found, there := topology.Find[topology.ScheduledAction](have, wanted.Ref())
-		return wanted.Group == group.Ref() && (holds(wanted, group) || there && holds(found, group))
+		if wanted.Group != group.Ref() {
+			return false
+		}
+		actual, exists := topology.Find[topology.ScheduledAction](have, wanted.Ref())
+		return matchesBounds(wanted, group) || exists && matchesBounds(actual, group)
 	})
 }
 
-func holds(a topology.ScheduledAction, group topology.AutoScalingGroup) bool {
+func matchesBounds(a topology.ScheduledAction, group topology.AutoScalingGroup) bool {
 	return a.Min == group.Min && a.Max == group.Max
 }

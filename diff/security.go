@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A SecurityFinding is a change of the manifests that widens access, weakens a protection, or that is not classified.
+// A SecurityFinding is a change to the manifests that widens access, weakens a protection, or that no rule classifies.
 type SecurityFinding struct {
 	// Category is a short noun phrase, such as "network access".
 	Category string `json:"category"`
@@ -34,25 +34,31 @@ type SecurityFinding struct {
 type Manifests struct {
 	// Documents are YAML texts as a kops state store has them: the Cluster, the InstanceGroups, and the addon objects.
 	Documents []string
-	// Annotations are those of quorate.dev, which a state store lacks, by instance group. The Cluster's are under "".
+	// Annotations holds the quorate.dev annotations, which the state store does not keep, by instance group name. The Cluster's
+	// annotations are under "".
 	Annotations map[string]map[string]string
 }
 
-// maxSummary is the length of [SecurityFinding.Summary] in characters.
+// maxSummary is the maximum length of [SecurityFinding.Summary] in characters.
 const maxSummary = 100
 
-// ClassifySecurity sets [Plan.Security] to the findings of the change from the applied manifests to the wanted ones. The table in
-// securityrules.go decides. A cluster without an applied Cluster document is new; see [setByKopsCreate].
+// ClassifySecurity sets [Plan.Security] to the security findings between the applied and the wanted manifests, according to the
+// table in securityrules.go. If applied has no Cluster document, the cluster is new and fewer fields are reported; see
+// [isExpectedInNewCluster].
 func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)
 	newCluster := have.cluster == nil
-	findings := classifier{kind: kindCluster, title: kindCluster, isNew: newCluster, newCluster: newCluster}.compare(have.cluster, want.cluster)
+	findings := classifier{kind: kindCluster, title: kindCluster, isNew: newCluster, newCluster: newCluster}.classifyDocument(have.cluster, want.cluster)
 	for _, name := range slices.Sorted(maps.Keys(want.groups)) {
 		findings = append(findings, classifyGroup(name, have, want)...)
 	}
 	for _, c := range p.Changes {
-		if key, is := c.Want.(topology.KeyPair); is && !newCluster && key.Ownership == topology.Owned && (c.Effect == Create || c.Effect == Replace) {
+		key, isKeyPair := c.Want.(topology.KeyPair)
+		if !isKeyPair || newCluster || key.Ownership != topology.Owned {
+			continue
+		}
+		if c.Effect == Create || c.Effect == Replace {
 			findings = append(findings, SecurityFinding{Category: authentication, Summary: "A new SSH key can log in to the nodes", Path: "SSHCredential", After: key.PublicKey})
 		}
 	}
@@ -63,7 +69,7 @@ func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 			findings[i].Summary = string(runes[:maxSummary-1]) + "…"
 		}
 	}
-	// Unclassified findings come last, because a comment has room for the first few only.
+	// Unclassified findings come last, because a pull request comment only has room for the first few.
 	slices.SortStableFunc(findings, func(a, b SecurityFinding) int {
 		return slices.Index(securityCategories, a.Category) - slices.Index(securityCategories, b.Category)
 	})
@@ -80,16 +86,16 @@ func parseManifests(m Manifests) parsedManifests {
 	parsed := parsedManifests{groups: map[string]map[string]any{}, objects: map[string]map[string]any{}}
 	for _, file := range m.Documents {
 		for _, doc := range decodeDocuments(file) {
-			isKops := strings.HasPrefix(textAt(doc, "apiVersion"), "kops")
-			name := textAt(doc, "metadata", "name")
+			isKops := strings.HasPrefix(stringAt(doc, "apiVersion"), "kops")
+			name := stringAt(doc, "metadata", "name")
 			switch {
 			case isKops && doc["kind"] == kindCluster:
 				parsed.cluster = withAnnotations(doc, m.Annotations[""])
 			case isKops && doc["kind"] == kindGroup:
 				parsed.groups[name] = withAnnotations(doc, m.Annotations[name])
 			default:
-				key := textAt(doc, "apiVersion") + " " + objectTitle(doc)
-				for parsed.objects[key] != nil { // a second object of one name must not hide the first
+				key := stringAt(doc, "apiVersion") + " " + objectTitle(doc)
+				for parsed.objects[key] != nil { // a duplicate name must not hide the first object
 					key += "+"
 				}
 				parsed.objects[key] = doc
@@ -99,9 +105,11 @@ func parseManifests(m Manifests) parsedManifests {
 	return parsed
 }
 
-// decodeDocuments turns a text that it cannot read into an object of an unknown kind, which is sensitive.
+// decodeDocuments parses the YAML documents in a file. At a parse error it stops and adds a placeholder object of an unknown
+// kind with the file's hash, so that any change to an invalid file is reported as sensitive.
 func decodeDocuments(file string) (docs []map[string]any) {
-	for decoder := yaml.NewDecoder(strings.NewReader(file)); ; {
+	decoder := yaml.NewDecoder(strings.NewReader(file))
+	for {
 		var doc map[string]any
 		switch err := decoder.Decode(&doc); {
 		case errors.Is(err, io.EOF):
@@ -114,8 +122,8 @@ func decodeDocuments(file string) (docs []map[string]any) {
 	}
 }
 
-// withAnnotations replaces the quorate.dev annotations of a document.
-func withAnnotations(doc map[string]any, own map[string]string) map[string]any {
+// withAnnotations replaces the quorate.dev annotations of doc with the given ones. It modifies and returns doc.
+func withAnnotations(doc map[string]any, quorateAnnotations map[string]string) map[string]any {
 	annotations := map[string]any{}
 	stored, _ := valueAt(doc, "metadata", "annotations").(map[string]any)
 	for name, value := range stored {
@@ -123,29 +131,31 @@ func withAnnotations(doc map[string]any, own map[string]string) map[string]any {
 			annotations[name] = value
 		}
 	}
-	for name, value := range own {
+	for name, value := range quorateAnnotations {
 		annotations[name] = value
 	}
-	if metadata, is := doc["metadata"].(map[string]any); is {
-		if metadata["annotations"] = annotations; len(annotations) == 0 {
+	if metadata, ok := doc["metadata"].(map[string]any); ok {
+		metadata["annotations"] = annotations
+		if len(annotations) == 0 {
 			delete(metadata, "annotations")
 		}
 	}
 	return doc
 }
 
-// classifyGroup compares a new instance group with the most similar existing group of its role: a copy grants nothing new.
+// classifyGroup returns the findings for one instance group. A new group is compared with the existing group of the same role
+// that yields the fewest findings, because a copy of an existing group grants nothing new.
 func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 	group := want.groups[name]
 	c := classifier{kind: kindGroup, title: kindGroup + " " + name, owner: name, newCluster: have.cluster == nil, have: have, want: want}
 	if before, exists := have.groups[name]; exists {
-		return c.compare(before, group)
+		return c.classifyDocument(before, group)
 	}
 	c.isNew = true
-	fewest := c.compare(nil, group)
+	fewest := c.classifyDocument(nil, group)
 	for _, other := range slices.Sorted(maps.Keys(have.groups)) {
-		if peer := have.groups[other]; textAt(peer, "spec", "role") == textAt(group, "spec", "role") {
-			if findings := c.compare(peer, group); len(findings) < len(fewest) {
+		if peer := have.groups[other]; stringAt(peer, "spec", "role") == stringAt(group, "spec", "role") {
+			if findings := c.classifyDocument(peer, group); len(findings) < len(fewest) {
 				fewest = findings
 			}
 		}
@@ -153,99 +163,112 @@ func classifyGroup(name string, have, want parsedManifests) []SecurityFinding {
 	return fewest
 }
 
-// A classifier compares two versions of one document.
+// A classifier finds the security-sensitive differences between two versions of one document.
 type classifier struct {
-	// kind selects the rules, title begins each path, and owner is the name of the instance group, if it is one.
+	// kind selects the rules that apply. title is the prefix of each finding's path. owner is the name of the instance group,
+	// or empty for other documents.
 	kind, title, owner string
-	// isNew says that the document did not exist, so that a field that it lacks was not removed.
+	// isNew is set if the document did not exist before, so a field that it lacks does not count as removed. newCluster is set
+	// if the whole cluster is new.
 	isNew, newCluster bool
 	have, want        parsedManifests
 }
 
-// A fieldEdit is a field whose value differs. One side is nil if it is added or removed.
+// A fieldEdit is a field whose value differs. before is nil if the field is added, and after is nil if it is removed.
 type fieldEdit struct {
 	classifier
 	path          []string
 	before, after any
 }
 
-func (c classifier) compare(before, after map[string]any) []SecurityFinding {
+func (c classifier) classifyDocument(before, after map[string]any) []SecurityFinding {
 	return fieldEdit{classifier: c, before: before, after: after}.classify(securityRule{category: unclassified})
 }
 
-// classify applies the most specific rule. A field without a rule of its own inherits that of its parent.
+// classify returns the findings for the field and everything below it. Each field uses its own rule if it has one, and
+// otherwise the rule of its parent, which is the argument.
 func (e fieldEdit) classify(rule securityRule) (findings []SecurityFinding) {
 	if reflect.DeepEqual(e.before, e.after) || e.isNew && e.after == nil {
 		return nil
 	}
-	own, found, deeper := findSecurityRule(e.kind, e.path)
+	own, found, hasChildRules := findSecurityRule(e.kind, e.path)
 	if found {
 		rule = own
 	}
-	if before, after, ok := e.children(); ok && (deeper || rule.check == nil && rule.category != harmless) {
+	flagsEveryEdit := rule.check == nil && rule.category != harmless
+	if before, after, ok := e.children(); ok && (hasChildRules || flagsEveryEdit) {
 		for _, key := range unionKeys(before, after) {
 			child := fieldEdit{e.classifier, append(slices.Clone(e.path), key), before[key], after[key]}
 			findings = append(findings, child.classify(rule)...)
 		}
 		return findings
 	}
-	if deeper && !isEmpty(e.before, e.after) { // the rules of its fields cannot be applied
+	if hasChildRules && !isEmpty(e.before, e.after) { // the value has no children to which those rules could be applied
 		rule = securityRule{category: unclassified}
 	}
-	return e.report(rule)
+	return e.toFindings(rule)
 }
 
-func (e fieldEdit) report(rule securityRule) []SecurityFinding {
-	if rule.category == harmless || e.newCluster && setByKopsCreate(rule.category, e.path) {
+// toFindings applies the rule to the edit as a whole, and returns one finding or none.
+func (e fieldEdit) toFindings(rule securityRule) []SecurityFinding {
+	if rule.category == harmless || e.newCluster && isExpectedInNewCluster(rule.category, e.path) {
 		return nil
 	}
 	summary := e.describe()
 	if rule.check != nil {
-		if summary = rule.check(e); summary == "" {
+		summary = rule.check(e)
+		if summary == "" {
 			return nil
 		}
 	}
 	return []SecurityFinding{{
-		Category: rule.category, Summary: summary, Path: e.title + " " + joinPath(e.path), Before: showValue(e.path, e.before), After: showValue(e.path, e.after),
+		Category: rule.category, Summary: summary, Path: e.title + " " + joinPath(e.path), Before: formatRedacted(e.path, e.before), After: formatRedacted(e.path, e.after),
 	}}
 }
 
-// listsByName are the lists into which rules reach by the names of items. Removing an item from one is harmless.
+// listsByName are the lists whose items the rules address by name. Removing an item from one of them is harmless.
 var listsByName = []string{"subnets", "etcdClusters", "etcdMembers", "containers"}
 
-// children are the fields of both sides, or the items of one of [listsByName].
+// children returns the fields of both values by name, or their items if the field is one of [listsByName]. ok is false if the
+// values cannot be split, or have no children.
 func (e fieldEdit) children() (before, after map[string]any, ok bool) {
-	lists := len(e.path) > 0 && slices.Contains(listsByName, e.path[len(e.path)-1])
+	isNamedList := len(e.path) > 0 && slices.Contains(listsByName, e.path[len(e.path)-1])
 	split := func(value any) (map[string]any, bool) {
-		if items, isList := value.([]any); value == nil || isList && (len(items) == 0 || !lists) {
+		if value == nil {
+			return nil, true
+		}
+		if items, isList := value.([]any); isList && (len(items) == 0 || !isNamedList) {
 			return nil, len(items) == 0
 		}
-		return fieldsOf(value)
+		return namedChildren(value)
 	}
 	before, beforeOK := split(e.before)
 	after, afterOK := split(e.after)
 	ok = beforeOK && afterOK && len(before)+len(after) > 0
-	if _, isList := e.after.([]any); isList && lists {
+	if _, isList := e.after.([]any); isList && isNamedList {
+		// Ignore the items that were removed.
 		before = maps.Clone(before)
 		maps.DeleteFunc(before, func(name string, _ any) bool { return after[name] == nil })
 	}
 	return before, after, ok
 }
 
-// describe is the summary of an edit whose rule has nothing better to say.
+// describe returns the default summary of an edit, such as "sshKeyName is set to admin".
 func (e fieldEdit) describe() string {
 	subject := strings.TrimPrefix(joinPath(e.path), "spec.")
-	if name, is := strings.CutPrefix(subject, "metadata.annotations["); is {
+	if name, ok := strings.CutPrefix(subject, "metadata.annotations["); ok {
 		subject = strings.TrimSuffix(name, "]")
 	}
 	if e.owner != "" {
 		subject += " of " + e.owner
 	}
-	value := showValue(e.path, e.after)
+	value := formatRedacted(e.path, e.after)
+	isPlainValue := !isCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redacted)
+	fitsSummary := len(subject)+len(value) < maxSummary-len(" is set to ")
 	switch {
 	case e.after == nil:
 		return subject + " is removed"
-	case !isCollection(e.after) && !strings.Contains(value, "\n") && !strings.Contains(value, redacted) && len(subject)+len(value) < maxSummary-len(" is set to "):
+	case isPlainValue && fitsSummary:
 		return subject + " is set to " + value
 	case e.before == nil || e.isNew:
 		return subject + " is added"
@@ -258,7 +281,7 @@ func isCollection(value any) bool {
 	return kind == reflect.Map || kind == reflect.Slice
 }
 
-// isEmpty reports that each value is nil, or a collection without items.
+// isEmpty reports whether every value is nil or an empty collection.
 func isEmpty(values ...any) bool {
 	return !slices.ContainsFunc(values, func(v any) bool { return v != nil && (!isCollection(v) || reflect.ValueOf(v).Len() > 0) })
 }
@@ -269,6 +292,7 @@ func unionKeys[V any](a, b map[string]V) []string {
 	return slices.Compact(keys)
 }
 
+// valueAt returns the value at a path of keys in nested maps, or nil.
 func valueAt(value any, path ...string) any {
 	for _, key := range path {
 		fields, _ := value.(map[string]any)
@@ -277,12 +301,12 @@ func valueAt(value any, path ...string) any {
 	return value
 }
 
-func textAt(value any, path ...string) string {
+func stringAt(value any, path ...string) string {
 	text, _ := valueAt(value, path...).(string)
 	return text
 }
 
-// joinPath writes keys that have dots in brackets: spec.nodeLabels[example.com/team].
+// joinPath joins keys with dots. A key that contains a dot is put in brackets: spec.nodeLabels[example.com/team].
 func joinPath(path []string) string {
 	var b strings.Builder
 	for _, key := range path {

@@ -5,15 +5,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var securityGroupFields = []field{
-	forbid(condition.Of(condition.SecurityGroupForeign), "description"),
-	forbid(condition.Of(condition.AnotherVPC, "what", "a security group"), "vpc"),
-	by(networkChange),
+var securityGroupFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.NotAdoptable, "change", "change the description of a security group"), "description"),
+	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a security group"), "vpc"),
+	compareWith(networkChange),
 	missingTags,
 }
 
-// networkChange refuses another network plugin until that is confirmed. Without a record of the
-// old one there is nothing to compare.
+// networkChange forbids switching the network plugin; confirmNetworkSwitch allows the switch once it is confirmed. If either
+// security group has no record of its plugin, there is nothing to compare.
 func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	if want.Network == have.Network || want.Network == "" || have.Network == "" {
 		return nil
@@ -24,7 +24,8 @@ func networkChange(want, have topology.SecurityGroup) []FieldChange {
 	}}
 }
 
-// confirmNetworkSwitch allows the fields that cut the pod network if that is confirmed, and otherwise says how to confirm it.
+// confirmNetworkSwitch allows the field changes that interrupt the pod network if the user has confirmed them. Otherwise it
+// replaces their reason with one that says how to confirm.
 func (p Policy) confirmNetworkSwitch(fields []FieldChange) {
 	for i, f := range fields {
 		if f.Reason.Code != condition.NetworkIsCut || p.ConfirmNetwork == nil {

@@ -1,7 +1,6 @@
 package diff
 
-// A rule is its own name: whatever it allows is in the reference, so only its tags
-// can differ.
-var securityGroupRuleFields = []field{
+// Everything that a rule allows is part of its name, so only its tags can differ.
+var securityGroupRuleFields = []fieldComparator{
 	missingTags,
 }

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// grantingKinds only grant or run something, so removing an object of one narrows access. Removing any other object, such as a
-// NetworkPolicy or an admission webhook, may widen it.
+// grantingKinds are the Kubernetes kinds that only grant or run something, so removing such an object narrows access. Removing
+// any other object, such as a NetworkPolicy or an admission webhook, may widen it.
 var grantingKinds = strings.Fields(workloadKinds + ` batch/Job batch/CronJob /Pod /Service /Secret networking.k8s.io/Ingress
 	rbac.authorization.k8s.io/Role rbac.authorization.k8s.io/RoleBinding rbac.authorization.k8s.io/ClusterRole rbac.authorization.k8s.io/ClusterRoleBinding`)
 
-// classifyObjects reports each addon object with a sensitive change as one finding that shows the whole object.
+// classifyObjects returns one finding for each addon object with a sensitive change. The finding shows the whole object.
 func classifyObjects(have, want map[string]map[string]any) (findings []SecurityFinding) {
 	for _, key := range unionKeys(have, want) {
 		before := have[key]
@@ -25,10 +25,12 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 		if reflect.DeepEqual(before, after) || after == nil && slices.Contains(grantingKinds, kind) {
 			continue
 		}
-		if len(classifier{kind: kind}.compare(before, after)) == 0 && (kind != "/ConfigMap" || !configuresCode(object, want)) {
+		hasSensitiveField := len(classifier{kind: kind}.classifyDocument(before, after)) > 0
+		isSensitive := hasSensitiveField || kind == "/ConfigMap" && configuresCode(object, want)
+		if !isSensitive {
 			continue
 		}
-		f := SecurityFinding{Path: objectTitle(object), Before: showValue(nil, before), After: showValue(nil, after)}
+		f := SecurityFinding{Path: objectTitle(object), Before: formatRedacted(nil, before), After: formatRedacted(nil, after)}
 		f.Category, f.Summary = describeObject(before, after)
 		f.Summary = f.Path + " " + f.Summary
 		findings = append(findings, f)
@@ -36,34 +38,36 @@ func classifyObjects(have, want map[string]map[string]any) (findings []SecurityF
 	return findings
 }
 
-// groupKind is "apps/Deployment", or "/Pod" in the core group.
+// groupKind returns the API group and kind of an object, such as "apps/Deployment", or "/Pod" for the core group.
 func groupKind(object map[string]any) string {
-	group, _, named := strings.Cut(textAt(object, "apiVersion"), "/")
+	group, _, named := strings.Cut(stringAt(object, "apiVersion"), "/")
 	if !named {
 		group = ""
 	}
-	return group + "/" + textAt(object, "kind")
+	return group + "/" + stringAt(object, "kind")
 }
 
+// objectTitle returns "KIND NAMESPACE/NAME", or "KIND NAME" for an object without a namespace.
 func objectTitle(object map[string]any) string {
-	name := strings.TrimPrefix(textAt(object, "metadata", "namespace")+"/"+textAt(object, "metadata", "name"), "/")
-	return strings.TrimSpace(textAt(object, "kind") + " " + name)
+	name := strings.TrimPrefix(stringAt(object, "metadata", "namespace")+"/"+stringAt(object, "metadata", "name"), "/")
+	return strings.TrimSpace(stringAt(object, "kind") + " " + name)
 }
 
 // configuresCode reports whether a ConfigMap may be read by a system component, as aws-auth and coredns are, or by another addon.
 func configuresCode(configMap map[string]any, objects map[string]map[string]any) bool {
-	if strings.HasPrefix(textAt(configMap, "metadata", "namespace"), "kube-") {
+	if strings.HasPrefix(stringAt(configMap, "metadata", "namespace"), "kube-") {
 		return true
 	}
 	for _, other := range objects {
-		if groupKind(other) != "/ConfigMap" && strings.Contains(fmt.Sprint(other["spec"]), textAt(configMap, "metadata", "name")) {
+		if groupKind(other) != "/ConfigMap" && strings.Contains(fmt.Sprint(other["spec"]), stringAt(configMap, "metadata", "name")) {
 			return true
 		}
 	}
 	return false
 }
 
-// describeObject returns the category, and what the object does.
+// describeObject returns the category of a changed addon object, and a phrase that completes a sentence about it, such as
+// "grants cluster-admin to ci".
 func describeObject(before, after map[string]any) (category, predicate string) {
 	verb := "is changed"
 	if after == nil {
@@ -71,10 +75,10 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 	} else if before == nil {
 		verb = "is added"
 	}
-	if role := textAt(after, "roleRef", "name"); role != "" {
+	if role := stringAt(after, "roleRef", "name"); role != "" {
 		var subjects []string
 		for _, s := range asList(after["subjects"]) {
-			subjects = append(subjects, textAt(s, "name"))
+			subjects = append(subjects, stringAt(s, "name"))
 		}
 		return privilegedObject, "grants " + role + " to " + strings.Join(subjects, ", ")
 	}
@@ -90,14 +94,16 @@ func describeObject(before, after map[string]any) (category, predicate string) {
 		}
 	})
 	slices.Sort(privileges)
-	switch kind := groupKind(after); {
+	kind := groupKind(after)
+	namespace := stringAt(after, "metadata", "namespace")
+	switch {
 	case len(privileges) > 0:
 		return privilegedObject, "runs with access to the node: " + strings.Join(slices.Compact(privileges), ", ")
 	case len(images) > 0:
 		return codeOnNodes, "runs " + strings.Join(images, ", ")
 	case slices.Contains([]string{"/Service", "networking.k8s.io/Ingress", "networking.k8s.io/NetworkPolicy"}, kind):
 		return networkAccess, verb
-	case strings.HasPrefix(kind, "rbac.") || textAt(after, "metadata", "namespace") == "" || strings.HasPrefix(textAt(after, "metadata", "namespace"), "kube-"):
+	case strings.HasPrefix(kind, "rbac.") || namespace == "" || strings.HasPrefix(namespace, "kube-"):
 		return privilegedObject, verb
 	}
 	return unclassified, verb

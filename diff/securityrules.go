@@ -26,36 +26,37 @@ const (
 	unclassified     = "unclassified"
 )
 
-// securityCategories is the order of findings.
+// securityCategories lists the categories in the order in which findings are sorted.
 var securityCategories = []string{networkAccess, iamAccess, privilegedObject, authentication, encryption, codeOnNodes, enforcement, unclassified}
 
 const kindCluster, kindGroup = "Cluster", "InstanceGroup"
 
-// A securityRule classifies fields, with all that is below them.
+// A securityRule classifies a set of fields, including everything nested below them.
 type securityRule struct {
-	// kinds and paths are separated by spaces. In a path, {a,b} stands for each alternative, and * for any text in one key or in
-	// the name of a list item. A key with dots is written in brackets.
+	// kinds and paths are space-separated lists. In a path, {a,b} expands to each alternative, and * matches any text within
+	// one key or list item name. A key that contains dots is written in brackets.
 	kinds, paths string
 	category     string
-	// check returns the summary of a finding, or "" if the edit narrows access. Without one, every edit is a finding.
+	// check returns the summary of a finding, or "" if the edit is safe. If check is nil, every edit is a finding.
 	check func(fieldEdit) string
 }
 
 const (
 	kopsKinds = kindCluster + " " + kindGroup
-	// Addon objects are known by API group and kind.
-	workloadKinds = "apps/Deployment apps/StatefulSet apps/DaemonSet"
-	resources     = "{cpuRequest,memoryRequest,cpuLimit,memoryLimit}"
-	kubelets      = "spec.{kubelet,masterKubelet}"
+	// Addon objects are identified by API group and kind.
+	workloadKinds  = "apps/Deployment apps/StatefulSet apps/DaemonSet"
+	resourceFields = "{cpuRequest,memoryRequest,cpuLimit,memoryLimit}"
+	kubeletPaths   = "spec.{kubelet,masterKubelet}"
 )
 
-// securityRules is the one table of what is security-sensitive. A field that no row covers is unclassified, and so is sensitive.
-// The longest matching path decides, and among those the first. Names are those of kops.k8s.io/v1alpha2.
+// securityRules defines which manifest fields are security-sensitive. A field that no rule covers is unclassified, and is
+// treated as sensitive. The longest matching path wins, and among equally long ones the first. Field names are those of
+// kops.k8s.io/v1alpha2.
 var securityRules = []securityRule{
 	// Metadata.
 	{kopsKinds, "metadata.annotations[quorate.dev/follow-image]", codeOnNodes, unlessOneOf(nil, "false")},
 	{kindCluster, "metadata.annotations[quorate.dev/verify-backups]", encryption, unlessOneOf(nil, "false")}, // the service then reads all Secrets
-	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // revoked tokens and roles return
+	{kindCluster, "metadata.annotations[quorate.dev/restore]", authentication, unlessOneOf(nil)},             // a restore brings back revoked tokens and roles
 	{kopsKinds, "metadata.annotations[quorate.dev/drift]", enforcement, unlessOneOf(nil, "fix")},
 	{kopsKinds, "metadata.annotations[quorate.dev/{lifecycle-overrides,share}]", enforcement, addsEntries},
 	{kopsKinds, `metadata.annotations[quorate.dev/{alarms-topic,allow-downtime,cloud-only,confirm,deletion,drain-force-after,drain-unmanaged}]
@@ -67,9 +68,9 @@ var securityRules = []securityRule{
 	{kopsKinds, "apiVersion kind metadata.{name,labels,generation,creationTimestamp} metadata.annotations.*", harmless, nil},
 
 	// Network access.
-	{kindCluster, "spec.sshAccess", networkAccess, opens("SSH is")},
-	{kindCluster, "spec.kubernetesApiAccess", networkAccess, opens("The Kubernetes API is")},
-	{kindCluster, "spec.nodePortAccess", networkAccess, opens("Node ports are")},
+	{kindCluster, "spec.sshAccess", networkAccess, opensToNewSources("SSH is")},
+	{kindCluster, "spec.kubernetesApiAccess", networkAccess, opensToNewSources("The Kubernetes API is")},
+	{kindCluster, "spec.nodePortAccess", networkAccess, opensToNewSources("Node ports are")},
 	{kindCluster, "spec.api.loadBalancer.type spec.topology.bastion.loadBalancer.type", networkAccess, unlessOneOf("Internal")},
 	{kindCluster, "spec.api.loadBalancer.additionalSecurityGroups", networkAccess, addsItems},
 	{kindCluster, "spec.subnets.*.type", networkAccess, makesSubnetPublic},
@@ -90,11 +91,11 @@ var securityRules = []securityRule{
 	{kindGroup, "spec.iam", iamAccess, nil},
 
 	// Authentication, authorization and auditing.
-	{kopsKinds, kubelets + ".anonymousAuth spec.kubeAPIServer.anonymousAuth", authentication, unlessOneOf(false)},
-	{kopsKinds, kubelets + ".authenticationTokenWebhook", authentication, unlessOneOf(true)},
-	{kopsKinds, kubelets + ".authorizationMode", authentication, unlessOneOf("Webhook")},
-	{kopsKinds, kubelets + ".readOnlyPort", authentication, unlessOneOf(0)},
-	{kindCluster, "spec.authorization", authentication, leavesRBAC},
+	{kopsKinds, kubeletPaths + ".anonymousAuth spec.kubeAPIServer.anonymousAuth", authentication, unlessOneOf(false)},
+	{kopsKinds, kubeletPaths + ".authenticationTokenWebhook", authentication, unlessOneOf(true)},
+	{kopsKinds, kubeletPaths + ".authorizationMode", authentication, unlessOneOf("Webhook")},
+	{kopsKinds, kubeletPaths + ".readOnlyPort", authentication, unlessOneOf(0)},
+	{kindCluster, "spec.authorization", authentication, disablesRBAC},
 	{kindCluster, "spec.{authentication,sshKeyName,additionalSans} spec.kubeAPIServer.{oidc*,auth*,audit*,*Admission*,admission*,serviceAccount*,*AuthFile,clientCAFile}", authentication, nil},
 
 	// Encryption, and where keys and backups are kept.
@@ -103,11 +104,11 @@ var securityRules = []securityRule{
 	{kindCluster, "spec.{configBase,configStore,keyStore,secretStore} spec.etcdClusters.*.backups spec.etcdClusters.*.etcdMembers.*.kmsKeyId", encryption, nil},
 	{kindCluster, "spec.api.loadBalancer.{sslCertificate,sslPolicy} spec.kubeAPIServer.tls*", encryption, nil},
 	{kindGroup, "spec.rootVolumeEncryption", encryption, unlessOneOf(true)},
-	{kindGroup, "spec.volumes", encryption, addsPlainVolume},
+	{kindGroup, "spec.volumes", encryption, addsUnencryptedVolume},
 	{kindGroup, "spec.rootVolumeEncryptionKey", encryption, nil},
 
 	// Code that runs on nodes.
-	{kindGroup, "spec.image", codeOnNodes, bringsImage},
+	{kindGroup, "spec.image", codeOnNodes, usesNewImage},
 	{kopsKinds, "spec.{hooks,fileAssets,additionalUserData,packages,sysctlParameters,containerd,docker,assets,addons,channel}", codeOnNodes, nil},
 	{kopsKinds, "spec.*.{image,*Image} spec.networking.*.{*Image,registry,imageName} spec.etcdClusters.*.image spec.etcdClusters.*.manager.image", codeOnNodes, nil},
 	{kindGroup, "spec.nodeLabels[node-role.kubernetes.io/{control-plane,master,api-server}]", codeOnNodes, unlessOneOf(nil)},
@@ -115,11 +116,11 @@ var securityRules = []securityRule{
 
 	// Harmless: versions, sizes, labels, schedules and tuning.
 	{kopsKinds, `spec.{cloudLabels,rollingUpdate,warmPool} spec.nodeLabels.* spec.containerd.{version,logLevel} spec.containerd.runc.version
-		` + kubelets + `.{maxPods,podPidsLimit,logLevel,logFormat,eviction*,imageGC*,imageM*GCAge,kubeReserved,systemReserved,cpuCFSQuota*,cpuManagerPolicy}
-		` + kubelets + `.{topologyManagerPolicy,containerLogMax*,shutdownGracePeriod*,serializeImagePulls,maxParallelImagePulls,registryPullQPS,registryBurst}
-		` + kubelets + `.{eventQPS,eventBurst,nodeStatusUpdateFrequency,housekeepingInterval,runtimeRequestTimeout}`, harmless, nil},
+		` + kubeletPaths + `.{maxPods,podPidsLimit,logLevel,logFormat,eviction*,imageGC*,imageM*GCAge,kubeReserved,systemReserved,cpuCFSQuota*,cpuManagerPolicy}
+		` + kubeletPaths + `.{topologyManagerPolicy,containerLogMax*,shutdownGracePeriod*,serializeImagePulls,maxParallelImagePulls,registryPullQPS,registryBurst}
+		` + kubeletPaths + `.{eventQPS,eventBurst,nodeStatusUpdateFrequency,housekeepingInterval,runtimeRequestTimeout}`, harmless, nil},
 	{kindCluster, `spec.{kubernetesVersion,additionalNetworkCIDRs} spec.subnets.*.{name,zone,region,cidr,ipv6CIDR}
-		spec.*.` + resources + ` spec.*.{logLevel,logFormat} spec.networking.*.{version,mtu,debug} spec.networking.*.` + resources + ` spec.kubeDNS.nodeLocalDNS.` + resources + `
+		spec.*.` + resourceFields + ` spec.*.{logLevel,logFormat} spec.networking.*.{version,mtu,debug} spec.networking.*.` + resourceFields + ` spec.kubeDNS.nodeLocalDNS.` + resourceFields + `
 		spec.api.loadBalancer.{class,crossZoneLoadBalancing,idleTimeoutSeconds}
 		spec.etcdClusters.*.{name,version,heartbeatInterval,leaderElectionTimeout,cpuRequest,memoryRequest}
 		spec.etcdClusters.*.manager.{backupInterval,backupRetentionDays,discoveryPollInterval,logLevel}
@@ -140,20 +141,21 @@ var securityRules = []securityRule{
 	{"/ServiceAccount", "apiVersion kind metadata.{name,namespace,labels}", harmless, nil},
 }
 
-// setByKopsCreate reports the fields that are no finding in a new cluster. It holds no data yet, and every manifest that
-// kops create cluster writes has a network, stores, images and a channel. What can reach the rest of the account is still reported.
-func setByKopsCreate(category string, path []string) bool {
-	usual := []string{"spec.image", "spec.channel", "spec.role", "spec.iam.allowContainerRegistry", "spec.sshKeyName",
+// isExpectedInNewCluster reports whether a field needs no finding in a new cluster. A new cluster holds no data yet, and every
+// manifest that kops create cluster writes has a network, stores, images and a channel. Fields that give access to the rest of
+// the AWS account are still reported.
+func isExpectedInNewCluster(category string, path []string) bool {
+	setByKopsCreate := []string{"spec.image", "spec.channel", "spec.role", "spec.iam.allowContainerRegistry", "spec.sshKeyName",
 		"spec.iam.useServiceAccountExternalPermissions", "spec.serviceAccountIssuerDiscovery.discoveryStore", "spec.serviceAccountIssuerDiscovery.enableAWSOIDCProvider",
 		"spec.authorization", "spec.instanceMetadata.httpPutResponseHopLimit"}
-	borrowed := []string{"additionalSecurityGroups", "securityGroupOverride", "externalLoadBalancers"}
-	if slices.Contains(borrowed, path[len(path)-1]) {
+	externalReferences := []string{"additionalSecurityGroups", "securityGroupOverride", "externalLoadBalancers"}
+	if slices.Contains(externalReferences, path[len(path)-1]) {
 		return false
 	}
-	return slices.Contains([]string{networkAccess, encryption, enforcement, unclassified}, category) || slices.Contains(usual, joinPath(path))
+	return slices.Contains([]string{networkAccess, encryption, enforcement, unclassified}, category) || slices.Contains(setByKopsCreate, joinPath(path))
 }
 
-// A rulePath is one path of a rule, for one kind.
+// A rulePath is one expanded path of a rule, split into keys.
 type rulePath struct {
 	keys []string
 	rule securityRule
@@ -193,9 +195,10 @@ func expandAlternatives(paths []string) (expanded []string) {
 	return expanded
 }
 
-// findSecurityRule returns the rule of exactly this path. deeper says that rules name fields below it. A path that begins with
-// spec.* reaches only into fields that have no rule of their own, so that it cannot make an exception to one.
-func findSecurityRule(kind string, path []string) (rule securityRule, found, deeper bool) {
+// findSecurityRule returns the rule for exactly this path, if there is one. hasChildRules reports whether other rules cover
+// fields below the path. Rules that start with spec.* apply only below fields that have no rule of their own, so that a
+// wildcard cannot override a specific rule.
+func findSecurityRule(kind string, path []string) (rule securityRule, found, hasChildRules bool) {
 	var named, wildcard []rulePath
 	hasOwnRule := false
 	for _, p := range rulePathsByKind()[kind] {
@@ -217,14 +220,15 @@ func findSecurityRule(kind string, path []string) (rule securityRule, found, dee
 			rule = p.rule
 			found = true
 		}
-		deeper = deeper || len(p.keys) > len(path)
+		hasChildRules = hasChildRules || len(p.keys) > len(path)
 	}
-	return rule, found, deeper
+	return rule, found, hasChildRules
 }
 
 func matchKey(pattern, key string) bool { return pattern == "*" || topology.MatchName(pattern, key) }
 
-// unlessOneOf accepts the given new values; nil stands for a field that is removed.
+// unlessOneOf returns a check that reports every edit unless the new value is one of the safe ones. nil stands for a removed
+// field.
 func unlessOneOf(safe ...any) func(fieldEdit) string {
 	return func(e fieldEdit) string {
 		if containsValue(safe, e.after) {
@@ -238,24 +242,24 @@ func containsValue(list []any, value any) bool {
 	return slices.ContainsFunc(list, func(item any) bool { return reflect.DeepEqual(item, value) })
 }
 
-// addedItems are the items of a list that it did not have before.
+// addedItems returns the list items that are in e.after but not in e.before.
 func (e fieldEdit) addedItems() []any {
 	return slices.DeleteFunc(slices.Clone(asList(e.after)), func(item any) bool { return item == nil || containsValue(asList(e.before), item) })
 }
 
-// addsItems accepts a list that only loses items.
+// addsItems returns a summary if the list gains an item, and "" otherwise.
 func addsItems(e fieldEdit) string {
 	added := e.addedItems()
 	if len(added) == 0 {
 		return ""
 	}
-	if name, is := added[0].(string); is && len(added) == 1 {
+	if name, ok := added[0].(string); ok && len(added) == 1 {
 		return strings.TrimPrefix(joinPath(e.path), "spec.") + " gains " + redactText(name)
 	}
 	return e.describe()
 }
 
-// addsEntries is addsItems for a text with commas.
+// addsEntries returns a summary if a comma-separated string gains an entry, and "" otherwise.
 func addsEntries(e fieldEdit) string {
 	entries := func(value any) []string {
 		text, _ := value.(string)
@@ -267,14 +271,15 @@ func addsEntries(e fieldEdit) string {
 	return ""
 }
 
-// opens accepts a list of CIDRs and prefix lists in which each source was allowed before.
-func opens(subject string) func(fieldEdit) string {
+// opensToNewSources returns a check for a list of CIDRs and prefix lists. The check reports the sources that were not allowed
+// before. subject starts the summary, as in "SSH is".
+func opensToNewSources(subject string) func(fieldEdit) string {
 	return func(e fieldEdit) string {
 		var sources []string
 		for _, item := range e.addedItems() {
 			source, err := netip.ParsePrefix(fmt.Sprint(item))
 			if err != nil || !slices.ContainsFunc(asList(e.before), func(old any) bool {
-				wide := rangeOf(fmt.Sprint(old))
+				wide := parseCIDR(fmt.Sprint(old))
 				return wide.Contains(source.Addr()) && wide.Bits() <= source.Bits()
 			}) {
 				sources = append(sources, fmt.Sprint(item))
@@ -283,13 +288,14 @@ func opens(subject string) func(fieldEdit) string {
 		if len(sources) == 0 {
 			return ""
 		}
-		// The widest first: the summary may be cut.
-		slices.SortStableFunc(sources, func(a, b string) int { return rangeOf(a).Bits() - rangeOf(b).Bits() })
+		// List the widest ranges first, because the summary may be truncated.
+		slices.SortStableFunc(sources, func(a, b string) int { return parseCIDR(a).Bits() - parseCIDR(b).Bits() })
 		return subject + " opened to " + strings.Join(sources, ", ")
 	}
 }
 
-// makesSubnetPublic accepts a new subnet of any type: joinsPublicSubnet reports the groups that use it.
+// makesSubnetPublic returns a summary if an existing subnet changes to any type but Private. New subnets are not reported,
+// because joinsPublicSubnet reports the groups that use them.
 func makesSubnetPublic(e fieldEdit) string {
 	if e.before == nil || e.after == "Private" {
 		return ""
@@ -297,47 +303,52 @@ func makesSubnetPublic(e fieldEdit) string {
 	return e.describe()
 }
 
-// joinsPublicSubnet accepts any subnet for a group that is in a public one already, and a new group beside one that is.
+// joinsPublicSubnet returns a summary if a group is placed in a public subnet. It returns "" if the group was already in a
+// public subnet, or if it is new and is compared with an existing group that is.
 func joinsPublicSubnet(e fieldEdit) string {
-	public := func(m parsedManifests, names any) string {
+	findPublicSubnet := func(m parsedManifests, names any) string {
 		for _, subnet := range asList(valueAt(m.cluster, "spec", "subnets")) {
-			if kind := textAt(subnet, "type"); containsValue(asList(names), textAt(subnet, "name")) && kind != "Private" && kind != "DualStack" {
-				return textAt(subnet, "name")
+			subnetType := stringAt(subnet, "type")
+			isPublic := subnetType != "Private" && subnetType != "DualStack"
+			if isPublic && containsValue(asList(names), stringAt(subnet, "name")) {
+				return stringAt(subnet, "name")
 			}
 		}
 		return ""
 	}
-	if subnet := public(e.want, e.after); subnet != "" && public(e.have, e.before) == "" {
+	if subnet := findPublicSubnet(e.want, e.after); subnet != "" && findPublicSubnet(e.have, e.before) == "" {
 		return "Nodes of " + e.owner + " are placed in the public subnet " + subnet
 	}
 	return ""
 }
 
-// leavesRBAC accepts only RBAC: without spec.authorization, kops allows every request.
-func leavesRBAC(e fieldEdit) string {
+// disablesRBAC returns a summary unless spec.authorization becomes exactly RBAC. Without spec.authorization, kops allows every
+// request.
+func disablesRBAC(e fieldEdit) string {
 	if reflect.DeepEqual(e.after, map[string]any{"rbac": map[string]any{}}) {
 		return ""
 	}
 	return "RBAC is switched off: every authenticated user may do everything"
 }
 
-// addsPlainVolume accepts additional volumes that are encrypted with a key that was in use, or that were not encrypted before either.
-func addsPlainVolume(e fieldEdit) string {
+// addsUnencryptedVolume returns a summary if a group gains an additional volume that is unencrypted or names its own KMS key. A
+// device whose encryption settings have not changed is not reported.
+func addsUnencryptedVolume(e fieldEdit) string {
 	for _, volume := range e.addedItems() {
 		key := valueAt(volume, "key")
 		encrypted := valueAt(volume, "encrypted")
-		asBefore := slices.ContainsFunc(asList(e.before), func(old any) bool {
-			return textAt(old, "device") == textAt(volume, "device") && reflect.DeepEqual([]any{valueAt(old, "key"), valueAt(old, "encrypted")}, []any{key, encrypted})
+		sameEncryption := slices.ContainsFunc(asList(e.before), func(old any) bool {
+			return stringAt(old, "device") == stringAt(volume, "device") && reflect.DeepEqual([]any{valueAt(old, "key"), valueAt(old, "encrypted")}, []any{key, encrypted})
 		})
-		if !asBefore && (key != nil || encrypted != true) {
-			return "Volume " + textAt(volume, "device") + " of " + e.owner + " is not encrypted, or uses another key"
+		if !sameEncryption && (key != nil || encrypted != true) {
+			return "Volume " + stringAt(volume, "device") + " of " + e.owner + " is not encrypted, or uses another key"
 		}
 	}
 	return ""
 }
 
-// bringsImage accepts a new group with an image that the cluster runs already.
-func bringsImage(e fieldEdit) string {
+// usesNewImage returns a summary of an image change. It returns "" for a new group whose image the cluster already runs.
+func usesNewImage(e fieldEdit) string {
 	for _, group := range e.have.groups {
 		if e.isNew && reflect.DeepEqual(valueAt(group, "spec", "image"), e.after) {
 			return ""
@@ -351,21 +362,23 @@ func bringsImage(e fieldEdit) string {
 
 var etcdTuning = regexp.MustCompile(`^ETCD_(QUOTA_BACKEND_BYTES|AUTO_COMPACTION_(MODE|RETENTION)|SNAPSHOT_COUNT|MAX_REQUEST_BYTES|HEARTBEAT_INTERVAL|ELECTION_TIMEOUT|MANAGER_(HOURLY|DAILY)_BACKUPS_RETENTION)$`)
 
-// setsUnknownEtcdVariable accepts variables that only tune etcd. Others can switch off its client authentication.
+// setsUnknownEtcdVariable returns a summary if an environment variable changes that is not known to only tune etcd. Other
+// variables can disable etcd's client authentication.
 func setsUnknownEtcdVariable(e fieldEdit) string {
 	removed := fieldEdit{before: e.after, after: e.before}.addedItems()
-	if slices.ContainsFunc(append(e.addedItems(), removed...), func(v any) bool { return !etcdTuning.MatchString(textAt(v, "name")) }) {
+	if slices.ContainsFunc(append(e.addedItems(), removed...), func(v any) bool { return !etcdTuning.MatchString(stringAt(v, "name")) }) {
 		return e.describe()
 	}
 	return ""
 }
 
-// widensPolicy accepts IAM statements that allow nothing new and deny all that was denied.
+// widensPolicy returns a summary if the IAM statements of a role allow something new, no longer deny something, or cannot be
+// analyzed. Otherwise it returns "".
 func widensPolicy(e fieldEdit) string {
 	role := "The IAM role " + e.path[len(e.path)-1]
-	have, haveRead := readStatements(e.before)
-	want, wantRead := readStatements(e.after)
-	if !wantRead || !haveRead && e.after != nil {
+	have, haveOK := readStatements(e.before)
+	want, wantOK := readStatements(e.after)
+	if !wantOK || !haveOK && e.after != nil {
 		return role + " gets other policy statements"
 	}
 	var gained []string
@@ -375,7 +388,7 @@ func widensPolicy(e fieldEdit) string {
 		}
 	}
 	if len(gained) > 0 {
-		slices.Sort(gained) // * comes first
+		slices.Sort(gained) // wildcards sort first
 		return role + " is allowed " + strings.Join(slices.Compact(gained), ", ")
 	}
 	for _, g := range have {
@@ -383,13 +396,15 @@ func widensPolicy(e fieldEdit) string {
 			return role + " is no longer denied " + g.action
 		}
 	}
-	if !haveRead {
+	if !haveOK {
 		return role + " loses its policy statements"
 	}
 	return ""
 }
 
-// readStatements is not ok for statements that grants cannot describe. kops reads keys in any case, so "effect" would override "Effect".
+// readStatements parses a JSON list of IAM statements into grants. ok is false for invalid JSON, and for a statement with a key
+// that a grant cannot represent. That includes other spellings: kops ignores the case of keys, so "effect" would override
+// "Effect".
 func readStatements(value any) (grants []grant, ok bool) {
 	if value == nil {
 		return nil, true
@@ -406,5 +421,5 @@ func readStatements(value any) (grants []grant, ok bool) {
 			}
 		}
 	}
-	return grantsOf(`{"Statement":` + document + `}`), true
+	return parseGrants(`{"Statement":` + document + `}`), true
 }

@@ -13,20 +13,22 @@ import (
 type Setting struct {
 	// Group is the name of the InstanceGroup, and empty for the Cluster.
 	Group string `json:"group,omitempty"`
-	// Path is the field, such as spec.kubelet.maxPods. List items have their name or else their index, as in spec.hooks.0.
+	// Path is the field, such as spec.kubelet.maxPods. A list item is identified by its name, or else by its index, as in
+	// spec.hooks.0.
 	Path string `json:"path"`
-	// Have and Want are empty where the field is not set. What may be a secret is replaced by "(not shown)".
+	// Have and Want are empty if the field is not set. Possible secrets are replaced by "(not shown)".
 	Have string `json:"have"`
 	Want string `json:"want"`
 }
 
-// Settings returns the fields that the change edits, sorted by path. It is empty unless the change is of the Cluster or of an
-// InstanceGroup in the state store.
+// Settings returns the manifest fields that the change edits, sorted by path. It returns nil unless the change is to the
+// Cluster or an InstanceGroup in the state store.
 func (c Change) Settings() []Setting {
 	group, isGroup := strings.CutPrefix(c.Ref.Name, "instancegroup/")
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
-	if c.Ref.Kind != topology.KindStoreFile || !isGroup && c.Ref.Name != "config" || want.Pending != "" {
+	isManifest := c.Ref.Kind == topology.KindStoreFile && (isGroup || c.Ref.Name == "config")
+	if !isManifest || want.Pending != "" {
 		return nil
 	}
 	if !isGroup {
@@ -35,31 +37,33 @@ func (c Change) Settings() []Setting {
 	return compareSettings(group, []string{"spec"}, readFields(want.Content)["spec"], readFields(have.Content)["spec"])
 }
 
-func compareSettings(group string, at []string, want, have any) (found []Setting) {
-	if same(want, have) {
+// compareSettings recursively compares the values at keyPath, and returns a Setting for each leaf that differs.
+func compareSettings(group string, keyPath []string, want, have any) (found []Setting) {
+	if equalAsText(want, have) {
 		return nil
 	}
-	w, wantParts := partsOf(want)
-	h, haveParts := partsOf(have)
+	w, wantHasChildren := settingChildren(want)
+	h, haveHasChildren := settingChildren(have)
 	keys := map[string]any{}
 	maps.Copy(keys, w)
 	maps.Copy(keys, h)
-	if wantParts && haveParts && len(keys) > 0 {
+	if wantHasChildren && haveHasChildren && len(keys) > 0 {
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			found = append(found, compareSettings(group, append(slices.Clone(at), key), w[key], h[key])...)
+			found = append(found, compareSettings(group, append(slices.Clone(keyPath), key), w[key], h[key])...)
 		}
 		return found
 	}
-	s := Setting{Group: group, Path: strings.Join(at, "."), Have: settingText(at, have), Want: settingText(at, want)}
+	s := Setting{Group: group, Path: strings.Join(keyPath, "."), Have: formatSettingValue(keyPath, have), Want: formatSettingValue(keyPath, want)}
 	if s.Have == s.Want {
 		s.Want += ", changed"
 	}
 	return []Setting{s}
 }
 
-// partsOf is false for a text and for a list of texts, which are shown whole.
-func partsOf(value any) (map[string]any, bool) {
-	if fields, named := fieldsOf(value); named || value == nil {
+// settingChildren returns the fields of a map, or the items of a list by name or index. It returns false for a string and for a
+// list of strings, which are displayed as one value.
+func settingChildren(value any) (map[string]any, bool) {
+	if fields, named := namedChildren(value); named || value == nil {
 		return fields, true
 	}
 	items, _ := value.([]any)
@@ -72,9 +76,9 @@ func partsOf(value any) (map[string]any, bool) {
 	return indexed, len(items) > 0 && len(indexed) == len(items)
 }
 
-func settingText(at []string, value any) string {
-	if fields, is := value.(map[string]any); is && len(fields) == 0 {
+func formatSettingValue(keyPath []string, value any) string {
+	if fields, ok := value.(map[string]any); ok && len(fields) == 0 {
 		return "{}"
 	}
-	return told(at, value)
+	return formatSetting(keyPath, value)
 }

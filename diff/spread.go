@@ -9,40 +9,46 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// evensOut is the process by which AWS ends instances where a group has too many, and launches others elsewhere.
-const evensOut = "AZRebalance"
+// azRebalance is the Auto Scaling process that terminates instances in zones that have too many, and launches others elsewhere.
+const azRebalance = "AZRebalance"
 
-// spread suspends that process for a group of workers that gets other zones, until nothing is left for it to do: AWS
-// would end instances with what runs on them. Those in zones that the group has left are replaced at its pace, and new
-// ones come where it has the fewest anyway.
-func spread(want, have topology.Resource, instances []topology.Instance) topology.Resource {
+// suspendRebalanceIfNeeded returns want with AZRebalance suspended if it is a non-control-plane group whose zones change, and
+// keeps the process suspended until the instances are balanced. Otherwise AWS would terminate instances without draining them.
+// Quorate replaces the instances in removed zones in a rolling update instead, and AWS launches the replacements in the zones
+// with the fewest instances.
+func suspendRebalanceIfNeeded(want, have topology.Resource, instances []topology.Instance) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
-	now, there := have.(topology.AutoScalingGroup)
-	if !ok || !there || group.Role == topology.ControlPlane || slices.Contains(group.SuspendedProcesses, evensOut) {
+	current, exists := have.(topology.AutoScalingGroup)
+	if !ok || !exists {
 		return want
 	}
-	moves := text(group.Zones) != text(now.Zones) || slices.Contains(now.SuspendedProcesses, evensOut)
-	if moves && !even(group, instances) {
-		return suspending(group, evensOut)
+	if group.Role == topology.ControlPlane || slices.Contains(group.SuspendedProcesses, azRebalance) {
+		return want
+	}
+	zonesChange := formatValue(group.Zones) != formatValue(current.Zones)
+	alreadySuspended := slices.Contains(current.SuspendedProcesses, azRebalance)
+	if (zonesChange || alreadySuspended) && !isBalancedAcrossZones(group, instances) {
+		return withSuspendedProcess(group, azRebalance)
 	}
 	return want
 }
 
-func suspending(group topology.AutoScalingGroup, process string) topology.AutoScalingGroup {
+func withSuspendedProcess(group topology.AutoScalingGroup, process string) topology.AutoScalingGroup {
 	group.SuspendedProcesses = append(slices.Clone(group.SuspendedProcesses), process)
 	slices.Sort(group.SuspendedProcesses)
 	group.SuspendedProcesses = slices.Compact(group.SuspendedProcesses)
 	return group
 }
 
-// even reports that no zone of the group has two instances more than another, and none is elsewhere.
-func even(group topology.AutoScalingGroup, instances []topology.Instance) bool {
+// isBalancedAcrossZones reports whether all instances are in the group's zones, and their counts per zone differ by at most
+// one.
+func isBalancedAcrossZones(group topology.AutoScalingGroup, instances []topology.Instance) bool {
 	perZone := map[string]int{}
 	for _, zone := range group.Zones {
 		perZone[zone] = 0
 	}
 	for _, m := range topology.Members(group.Ref(), instances) {
-		if outside(group, m) {
+		if isOutsideGroupZones(group, m) {
 			return false
 		}
 		perZone[m.Zone]++
@@ -51,14 +57,18 @@ func even(group topology.AutoScalingGroup, instances []topology.Instance) bool {
 	return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) < 2
 }
 
-// outside reports that an instance runs where its group is not to be. A control-plane node moves only with its members.
-func outside(group topology.AutoScalingGroup, m topology.Instance) bool {
-	return group.Role != topology.ControlPlane && len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
+// isOutsideGroupZones reports whether an instance runs in a zone that its group does not use. It is always false for a
+// control-plane node, which only moves together with its etcd members.
+func isOutsideGroupZones(group topology.AutoScalingGroup, m topology.Instance) bool {
+	if group.Role == topology.ControlPlane {
+		return false
+	}
+	return len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
 }
 
-// disband names the instances that end with worker groups that are no longer wanted: they leave at their pace, too,
-// before the group is deleted.
-func (p *Plan) disband(instances []topology.Instance) {
+// planGroupDrains marks the instances of each deleted non-control-plane group as surplus, so that they are drained at the
+// group's rolling update pace before the group is deleted.
+func (p *Plan) planGroupDrains(instances []topology.Instance) {
 	for i, c := range p.Changes {
 		group, ok := c.Have.(topology.AutoScalingGroup)
 		if !ok || c.Effect != Delete || group.Role == topology.ControlPlane {
@@ -66,7 +76,8 @@ func (p *Plan) disband(instances []topology.Instance) {
 		}
 		var ids []string
 		for _, m := range instances {
-			if (m.Group == group.Ref() || m.Detached == group.Ref()) && !m.Gone() && !m.Warm() {
+			belongsToGroup := m.Group == group.Ref() || m.Detached == group.Ref()
+			if belongsToGroup && !m.Gone() && !m.Warm() {
 				p.Changes[i].Old = append(p.Changes[i].Old, OldInstance{Instance: m, Why: "in a group that the manifest no longer has", Surplus: true})
 				ids = append(ids, m.ID)
 			}
@@ -78,7 +89,8 @@ func (p *Plan) disband(instances []topology.Instance) {
 	}
 }
 
-// Drains is the group whose instances the change ends one after the other, if it does.
+// Drains returns the group whose instances the change drains and terminates, either in a rolling update or before deleting the
+// group. It returns false for any other change.
 func (c Change) Drains() (topology.AutoScalingGroup, bool) {
 	resource := c.Want
 	if c.Effect == Delete && len(c.Old) > 0 {
@@ -88,7 +100,7 @@ func (c Change) Drains() (topology.AutoScalingGroup, bool) {
 	return group, ok && (c.Effect == Roll || c.Effect == Delete)
 }
 
-// byAge is the order of instances: the oldest first.
-func byAge(a, b topology.Instance) int {
+// compareByAge sorts instances oldest first, and then by ID.
+func compareByAge(a, b topology.Instance) int {
 	return cmp.Or(a.Launched.Compare(b.Launched), cmp.Compare(a.ID, b.ID))
 }

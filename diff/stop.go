@@ -8,34 +8,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// stopField stands for the instances of a group that are terminated because the cluster stops.
+// stopField is the path of the pseudo-field that lists the instances of a group that are terminated because the cluster stops.
 const stopField = "stop"
 
-// Stops reports whether the change takes a group to zero because the cluster stops. Whatever else differs in the group is
-// left to the plan that follows the stop.
+// Stops reports whether the change scales a group to zero because the cluster stops. Any other difference in the group is left
+// to the plan that follows the stop.
 func (c Change) Stops() bool { return c.Effect != Forbid && c.Has(stopField) }
 
-// Stops reports whether any change does.
+// Stops reports whether the plan scales any group to zero because the cluster stops.
 func (p Plan) Stops() bool { return slices.ContainsFunc(p.Changes, Change.Stops) }
 
-// keepsRunning is true of a bastion that a stopped cluster keeps.
-func keepsRunning(want topology.AutoScalingGroup) bool {
+// staysUpWhenStopped reports whether the group is a bastion that keeps running while the cluster is stopped.
+func staysUpWhenStopped(want topology.AutoScalingGroup) bool {
 	return want.Role == topology.Bastion && want.Max > 0
 }
 
-// planStop marks the groups that have instances, or bounds that would launch some. The overridden ones are not ours to change.
+// planStop adds a stop change for each group that has instances, or bounds that would launch some. If such a group is in
+// overridden, a lifecycle override keeps Quorate from changing it, and the stop is refused.
 func (p *Plan) planStop(want, have topology.Topology, instances []topology.Instance, overridden []topology.Ref) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](have) {
 		ref := group.Ref()
 		wanted, stays := topology.Find[topology.AutoScalingGroup](want, ref)
-		var ids []string
-		for _, m := range instances {
-			if (m.Group == ref || m.Detached == ref) && !m.Warm() {
-				ids = append(ids, m.ID)
-			}
-		}
+		ids := instanceIDsToStop(ref, instances)
 		c := p.Change(ref)
-		if keepsRunning(wanted) || !stays && c.Effect != Delete || c.Effect == Forbid || len(ids) == 0 && group.Min == 0 && group.Max <= wanted.Max {
+		isKeptUnwanted := !stays && c.Effect != Delete
+		isStopped := len(ids) == 0 && group.Min == 0 && group.Max <= wanted.Max
+		if staysUpWhenStopped(wanted) || isKeptUnwanted {
+			continue
+		}
+		if c.Effect == Forbid || isStopped {
 			continue
 		}
 		if slices.Contains(overridden, ref) {
@@ -50,4 +51,15 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 		c.Fields = append(c.Fields, FieldChange{Path: stopField, Effect: InPlace, Have: strings.Join(ids, ", "), Want: "no instances"})
 		p.Changes = append(slices.DeleteFunc(p.Changes, func(other Change) bool { return other.Ref == ref }), c)
 	}
+}
+
+// instanceIDsToStop returns the IDs of a group's instances, including detached ones but not those in its warm pool.
+func instanceIDsToStop(group topology.Ref, instances []topology.Instance) []string {
+	var ids []string
+	for _, m := range instances {
+		if (m.Group == group || m.Detached == group) && !m.Warm() {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }

@@ -9,48 +9,57 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A file is told by what is in it; see document.go.
-var storeFileFields = []field{
-	by(func(want, have topology.StoreFile) []FieldChange {
+// State store files are compared setting by setting; see document.go.
+var storeFileFields = []fieldComparator{
+	compareWith(func(want, have topology.StoreFile) []FieldChange {
 		if want.Pending != "" {
 			return []FieldChange{{Path: "content", Have: "as it is", Want: "not known yet: " + want.Pending, Effect: InPlace}}
 		}
 		changes := documentChanges(want.Path, want.Content, have.Content)
 		if want.Path == clusterFile {
-			changes = refuseSettled(changes)
+			changes = refuseImmutableSettings(changes)
 		}
-		return fewerMembers(brief(append(changes, fileChanges(want.With, have.With)...)))
+		return refuseLowerMemberCount(summarizeChanges(append(changes, fileChanges(want.With, have.With)...)))
 	}),
 }
 
-// fewerMembers refuses to tell etcd-manager of fewer members than there are.
-func fewerMembers(changes []FieldChange) []FieldChange {
+// refuseLowerMemberCount forbids lowering the memberCount that etcd-manager reads. It modifies and returns changes.
+func refuseLowerMemberCount(changes []FieldChange) []FieldChange {
 	for i, f := range changes {
 		want, wantErr := strconv.Atoi(f.Want)
 		have, haveErr := strconv.Atoi(f.Have)
-		if f.Setting == "memberCount" && wantErr == nil && haveErr == nil && want < have {
-			changes[i].Effect, changes[i].Reason = Forbid, condition.Of(condition.EtcdMembersLeave)
+		decreases := wantErr == nil && haveErr == nil && want < have
+		if f.Setting == "memberCount" && decreases {
+			changes[i].forbid(condition.Of(condition.EtcdScaleDown))
 		}
 	}
 	return changes
 }
 
-var karpenterOn = regexp.MustCompile(`(?m)^  karpenter:\n(?:    .*\n)*?    enabled: true$`)
+var karpenterEnabledPattern = regexp.MustCompile(`(?m)^  karpenter:\n(?:    .*\n)*?    enabled: true$`)
 
-// noteKarpenter says what a change does to Karpenter's nodes, which no plan lists.
+// noteKarpenter adds a note if a change affects the nodes that Karpenter manages, because plans do not list those nodes.
 func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
 	switch {
 	case c.MovesKarpenter():
-		p.note(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
-	case want.Path == clusterFile && karpenterOn.MatchString(have.Content) && !karpenterOn.MatchString(want.Content) &&
-		slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() }):
-		p.note(c.Ref, "Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
+		p.addNote(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
+	case want.Path == clusterFile && disablesKarpenter(want, have) && hasKarpenterInstances(instances):
+		p.addNote(c.Ref, "Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
 	}
 }
 
-// MovesKarpenter reports whether the change writes what Karpenter makes nodes from, so that it replaces those that it has.
+func disablesKarpenter(want, have topology.StoreFile) bool {
+	return karpenterEnabledPattern.MatchString(have.Content) && !karpenterEnabledPattern.MatchString(want.Content)
+}
+
+func hasKarpenterInstances(instances []topology.Instance) bool {
+	return slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() })
+}
+
+// MovesKarpenter reports whether the change writes a file from which Karpenter launches nodes, which makes Karpenter replace
+// its existing nodes.
 func (c Change) MovesKarpenter() bool {
 	file, _ := c.Want.(topology.StoreFile)
 	return file.Karpenter && (c.Effect == Create || c.Effect == InPlace)

@@ -1,6 +1,6 @@
 package diff
 
-const storeSecretKept = "keys and secrets are created once and never removed: instances and users may still rely on them"
+const storeSecretKeptReason = "keys and secrets are created once and never removed: instances and users may still rely on them"
 
-// Nothing of a secret is compared: only its existence matters.
-var storeSecretFields []field
+// The content of a secret is never compared. Only its existence matters.
+var storeSecretFields []fieldComparator

@@ -10,22 +10,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// SurplusField stands for the instances of a group that its new maxSize has no room for.
+// SurplusField is the path of the pseudo-field that lists the instances of a group that exceed its new maxSize.
 const SurplusField = "surplus"
 
-// Surplus returns the instances that the change removes for good.
+// Surplus returns the instances that the change terminates without a replacement.
 func (c Change) Surplus() []OldInstance {
 	return slices.DeleteFunc(slices.Clone(c.Old), func(m OldInstance) bool { return !m.Surplus })
 }
 
-// shrink names the instances that a lower maxSize has no room for. AWS would end them all at once, and with what
-// runs on them.
-func (c *Change) shrink(instances []topology.Instance) {
+// planScaleDown adds the instances that exceed a group's new maxSize to c.Old as surplus, so that they are drained first.
+// Otherwise AWS would terminate them all at once, without draining.
+func (c *Change) planScaleDown(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	if !ok || !c.Has("max") || group.Role == topology.ControlPlane {
 		return
 	}
-	surplus := excess(group, instances, c.Old)
+	surplus := selectSurplusInstances(group, instances, c.Old)
 	if len(surplus) == 0 {
 		return
 	}
@@ -38,42 +38,43 @@ func (c *Change) shrink(instances []topology.Instance) {
 	c.Fields = append(c.Fields, FieldChange{
 		Path: SurplusField, Effect: Roll, Have: strings.Join(ids, ", "), Reason: condition.Of(condition.SurplusDrained),
 	})
-	c.settle()
+	c.updateEffect()
 }
 
-// excess are the instances to end: first those that do no work, then those that would be replaced anyway, then from the
-// zone that has the most of them, the oldest first.
-func excess(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance) []OldInstance {
-	stay := topology.Members(group.Ref(), instances)
+// selectSurplusInstances picks instances to terminate until the group fits its maxSize. It prefers instances that are not in
+// service, then those that would be replaced anyway, then those in the zone with the most instances, then the oldest.
+func selectSurplusInstances(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance) []OldInstance {
+	remaining := topology.Members(group.Ref(), instances)
 	var surplus []OldInstance
-	for len(stay) > group.Max {
+	for len(remaining) > group.Max {
 		perZone := map[string]int{}
-		for _, m := range stay {
+		for _, m := range remaining {
 			perZone[m.Zone]++
 		}
-		goes := slices.MinFunc(stay, func(a, b topology.Instance) int {
+		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
-				cmp.Compare(rank(a.InService()), rank(b.InService())),
-				cmp.Compare(rank(Among(old, b)), rank(Among(old, a))),
+				cmp.Compare(boolToInt(a.InService()), boolToInt(b.InService())),
+				cmp.Compare(boolToInt(Among(old, b)), boolToInt(Among(old, a))),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
-				byAge(a, b),
+				compareByAge(a, b),
 			)
 		})
-		stay = slices.DeleteFunc(stay, func(m topology.Instance) bool { return m.ID == goes.ID })
-		surplus = append(surplus, OldInstance{Instance: goes, Why: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
+		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
+		surplus = append(surplus, OldInstance{Instance: next, Why: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
 	}
 	return surplus
 }
 
-func rank(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// refuseSpotShare refuses a policy under which another number of the running instances would be on demand. Auto Scaling would
-// replace them itself (see its reference of UpdateAutoScalingGroup): without the gate, and not at the group's pace.
+// refuseSpotShare forbids a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling
+// would replace instances itself (see the API reference of UpdateAutoScalingGroup), ignoring the quorum gate and the group's
+// rolling update settings.
 func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
@@ -84,9 +85,9 @@ func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	if n := len(topology.Members(want.Ref(), instances)); want.Mixed.OnDemand(n) == have.Mixed.OnDemand(n) {
 		return
 	}
-	c.Fields[i].Effect, c.Fields[i].Reason = Forbid, condition.Of(condition.SpotShareChanged)
+	c.Fields[i].forbid(condition.Of(condition.SpotShareChanged))
 	if want.Role == topology.ControlPlane {
 		c.Fields[i].Reason = condition.Of(condition.SpotControlPlane)
 	}
-	c.settle()
+	c.updateEffect()
 }

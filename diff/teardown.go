@@ -7,50 +7,49 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const storeKept = "the cluster's folder in the state store stays, with its keys and the backups of etcd; kops delete cluster removes it"
+const storeKeptReason = "the cluster's folder in the state store stays, with its keys and the backups of etcd; kops delete cluster removes it"
 
-// Teardown plans the end of a cluster: everything that it owns goes. What it was given
-// stays, and so does a snapshot of each etcd volume: this is the only plan that takes
-// such a volume away.
+// Teardown returns the plan that deletes a cluster with all the resources that it owns. Shared resources, the state store and a
+// snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
-	plan := Plan{Instances: instances, ends: true}
+	plan := Plan{Instances: instances, isTeardown: true}
 	for ref, h := range have.All() {
-		if topology.Owner(h) == topology.Shared || plan.leavesStore(ref) {
+		if topology.Owner(h) == topology.Shared || plan.keepIfInStateStore(ref) {
 			continue
 		}
 		c := Change{Ref: ref, Effect: Delete, Have: h, Reason: condition.Of(condition.ClusterEnds)}
 		switch ref.Kind {
 		case topology.KindVolume:
 			c.Effect = Retire
-			c.Reason = condition.Of(condition.ClusterEndsVolume)
+			c.Reason = condition.Of(condition.ClusterEnds).Suffix("; the volume is deleted last, after a final snapshot, which is kept")
 		case topology.KindAutoScalingGroup:
-			c.Reason = condition.Of(condition.ClusterEndsGroup)
+			c.Reason = condition.Of(condition.ClusterEnds).Suffix(" with all its instances; etcd quorum is no longer protected")
 		}
 		plan.Changes = append(plan.Changes, c)
 	}
 	return plan
 }
 
-// leavesStore keeps the state store as it is, and says so once: who has the keys and the backups in it can read
-// the snapshots.
-func (p *Plan) leavesStore(ref topology.Ref) bool {
+// keepIfInStateStore reports whether ref is a file or secret in the state store, and adds the first such ref to p.Kept to stand
+// for them all. The state store is kept because it has the keys and backups needed to use the snapshots.
+func (p *Plan) keepIfInStateStore(ref topology.Ref) bool {
 	stored := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
 	if stored && len(p.Kept) == 0 {
-		p.Kept = append(p.Kept, Kept{ref, storeKept})
+		p.Kept = append(p.Kept, Kept{ref, storeKeptReason})
 	}
 	return stored
 }
 
-// explainTakenBack says what becomes of etcd's data when a volume shows that a deletion
-// had begun.
-func (p *Plan) explainTakenBack(have topology.Topology) {
-	begun := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool { return v.Tags[topology.TagRetired] != "" })
+// explainCancelledTeardown adds a reason to the changes of etcd volumes if a volume's tag shows that a teardown had started.
+// The reason tells the user what happens to the data.
+func (p *Plan) explainCancelledTeardown(have topology.Topology) {
+	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool { return v.Tags[topology.TagRetired] != "" })
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		switch {
-		case !begun || c.Ref.Kind != topology.KindVolume || c.Reason.Code != "":
+		case !teardownStarted || c.Ref.Kind != topology.KindVolume || c.Reason.Code != "":
 		case c.Effect == Create:
-			c.Reason = condition.Of(condition.VolumeMadeAgain, "tag", topology.TagRetired)
+			c.Reason = condition.Of(condition.VolumeRecreated, "tag", topology.TagRetired)
 		case c.Effect == InPlace:
 			c.Reason = condition.Of(condition.DeletionTakenBack)
 		}

@@ -38,7 +38,7 @@ func TestADeletionTakenBackSaysWhatBecomesOfTheData(t *testing.T) {
 	for _, c := range plan.Changes {
 		got[c.Ref] = c.Effect.String() + ": " + string(c.Reason.Code)
 	}
-	want := map[topology.Ref]string{volume().Ref(): "in-place: DeletionTakenBack", lost.Ref(): "create: VolumeMadeAgain"}
+	want := map[topology.Ref]string{volume().Ref(): "in-place: DeletionTakenBack", lost.Ref(): "create: VolumeRecreated"}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("reasons (-want +got):\n%s", d)
 	}

@@ -14,15 +14,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Item is a resource, or one entry in a field of a resource to which others may add: see [additive].
+// An Item is a whole resource, or one entry in a field that users may add to; see [additiveFields].
 type Item struct {
 	Ref topology.Ref `json:"ref"`
-	// Field is a JSON name, and Key the entry's name in it. Both are empty for a whole resource.
+	// Field is the JSON name of the field, and Key is the name of the entry in it. Both are empty for a whole resource.
 	Field string `json:"field,omitempty"`
 	Key   string `json:"key,omitempty"`
 }
 
-// String is the name by which plans list the item, such as "iam-role/nodes.example.com inlinePolicies[uploads]".
+// String returns the name under which plans list the item, such as "iam-role/nodes.example.com inlinePolicies[uploads]".
 func (i Item) String() string {
 	switch {
 	case i.Field == "":
@@ -33,10 +33,10 @@ func (i Item) String() string {
 	return fmt.Sprintf("%s %s[%s]", i.Ref, i.Field, i.Key)
 }
 
-// additive lists the fields in which kops update cluster --yes leaves what others have added. In all other fields it
-// either removes that, or this package does not compare it. TestKopsKeepsNothingThatQuorateRemoves checks both against
-// the real kops.
-var additive = map[topology.Kind][]string{
+// additiveFields lists the fields in which kops update cluster --yes keeps entries that were added outside kops. In any other
+// field, either kops removes such entries or this package does not compare them. TestKopsKeepsNothingThatQuorateRemoves checks
+// both against the real kops.
+var additiveFields = map[topology.Kind][]string{
 	topology.KindSubnet:           {"ipv6CIDR"},
 	topology.KindIAMRole:          {"inlinePolicies", "managedPolicies", "permissionsBoundary"},
 	topology.KindQueue:            {"policy"},
@@ -45,13 +45,14 @@ var additive = map[topology.Kind][]string{
 	topology.KindAutoScalingGroup: {"targetGroups", "metrics", "capacityRebalance"},
 }
 
-// isExclusive lists the exceptions to [additive]. kops owns two inline policies of a role by name. It also owns the list of
-// attached policies, except in a service account's role that asks for none.
+// isExclusive reports whether an item is an exception to [additiveFields], so that it is removed if the manifests do not have
+// it. kops owns two inline policies of a role by name. It also owns the list of attached policies, except in a service
+// account's role that asks for none.
 func isExclusive(want topology.Resource, i Item) bool {
 	role, _ := want.(topology.IAMRole)
 	switch i.Field {
 	case "capacityRebalance":
-		return controlPlane(want) // AWS would replace etcd members without the quorum gate
+		return isControlPlaneGroup(want) // AWS would replace etcd members without the quorum gate
 	case "inlinePolicies":
 		return i.Key == role.Name || i.Key == "additional."+role.Name
 	case "managedPolicies":
@@ -60,6 +61,7 @@ func isExclusive(want topology.Resource, i Item) bool {
 	return false
 }
 
+// instanceRoles returns the names of the IAM roles that kops creates for the cluster's instances.
 func instanceRoles(cluster string) (names []string) {
 	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
 		names = append(names, topology.IAMName(prefix+"."+cluster))
@@ -67,17 +69,19 @@ func instanceRoles(cluster string) (names []string) {
 	return names
 }
 
-// keysOf names the entries of a list, of tags, or of a policy document. Any other value is one entry without a name, unless it is zero.
-func keysOf(field reflect.Value) (keys []string) {
+// entryKeys returns the key of each entry in a list, a tag set or a policy document. Any other value counts as one entry with
+// an empty key, unless it is zero.
+func entryKeys(field reflect.Value) (keys []string) {
 	if _, statements := parsePolicy(field); statements != nil {
 		field = reflect.ValueOf(statements)
 	}
-	switch tags, isTags := reflect.TypeAssert[topology.Tags](field); {
+	tags, isTags := reflect.TypeAssert[topology.Tags](field)
+	switch {
 	case isTags:
 		return slices.Sorted(maps.Keys(tags))
 	case field.Kind() == reflect.Slice:
 		for _, entry := range field.Seq2() {
-			keys = append(keys, keyOf(entry))
+			keys = append(keys, entryKey(entry))
 		}
 	case !field.IsZero():
 		keys = []string{""}
@@ -85,7 +89,7 @@ func keysOf(field reflect.Value) (keys []string) {
 	return keys
 }
 
-func keyOf(entry reflect.Value) string {
+func entryKey(entry reflect.Value) string {
 	switch entry := entry.Interface().(type) {
 	case topology.Ref:
 		return entry.Name // the ARN of a target group, whether or not the manifests still name it
@@ -93,13 +97,13 @@ func keyOf(entry reflect.Value) string {
 		return entry.Name
 	case topology.ClassicListener:
 		return strconv.Itoa(entry.Port)
-	case map[string]any: // a statement
-		return fmt.Sprintf("%.4x", sha256.Sum256([]byte(text(entry))))
+	case map[string]any: // a policy statement, identified by its hash
+		return fmt.Sprintf("%.4x", sha256.Sum256([]byte(formatValue(entry))))
 	}
 	return entry.String()
 }
 
-// parsePolicy returns nil for a field that is no policy document.
+// parsePolicy decodes a field that holds a JSON policy document. It returns nil for any other field.
 func parsePolicy(field reflect.Value) (document map[string]any, statements []any) {
 	if field.Kind() != reflect.String || json.Unmarshal([]byte(field.String()), &document) != nil || document == nil {
 		return nil, nil
@@ -107,22 +111,22 @@ func parsePolicy(field reflect.Value) (document map[string]any, statements []any
 	return document, asList(document["Statement"])
 }
 
-// itemsOf lists a resource and its entries.
+// itemsOf returns an item for the resource itself, and one for each entry in its additive fields.
 func itemsOf(r topology.Resource) []Item {
 	items := []Item{{Ref: r.Ref()}}
-	for _, field := range additive[r.Ref().Kind] {
-		for _, key := range keysOf(reflect.ValueOf(valueOf(r, field))) {
+	for _, field := range additiveFields[r.Ref().Kind] {
+		for _, key := range entryKeys(reflect.ValueOf(fieldValue(r, field))) {
 			items = append(items, Item{r.Ref(), field, key})
 		}
 	}
 	return items
 }
 
-// An Inventory proves ownership: it has the sorted names of the items that the cluster's manifests have asked for, now or
+// An Inventory records what Quorate owns: the sorted names of all items that the cluster's manifests have asked for, now or
 // earlier. It is stored as JSON.
 type Inventory []string
 
-// With adds what a topology wants and Quorate manages.
+// With returns the inventory plus the items in want that Quorate owns and manages.
 func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOverrides) Inventory {
 	next := slices.Clone(inv)
 	for _, r := range want.All() {
@@ -136,21 +140,23 @@ func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOv
 	return slices.Compact(next)
 }
 
-// Existing drops the items that AWS does not have. If one of them appears again, someone else has created it.
+// Existing returns the inventory without the items that no longer exist in AWS. If such an item reappears, it was created
+// outside Quorate.
 func (inv Inventory) Existing(have topology.Topology) Inventory {
 	exists := Inventory{}.With(have, nil)
-	return slices.DeleteFunc(slices.Clone(inv), func(name string) bool { return !exists.has(name) })
+	return slices.DeleteFunc(slices.Clone(inv), func(name string) bool { return !exists.contains(name) })
 }
 
-func (inv Inventory) has(name string) bool {
+func (inv Inventory) contains(name string) bool {
 	_, found := slices.BinarySearch(inv, name)
 	return found
 }
 
-// Unmanaged is an item that someone else has added to the cluster.
+// Unmanaged is an item that was added to the cluster outside Quorate.
 type Unmanaged struct {
 	Item
-	// Exposes is what a security group rule opens beyond the manifests, such as "SSH"; empty for all other items.
+	// Exposes names the services that a security group rule opens beyond what the manifests allow, such as "SSH". It is empty
+	// for all other items.
 	Exposes string `json:"exposes,omitempty"`
 	// Remove is set if quorate.dev/remove-unmanaged lists the item.
 	Remove bool `json:"-"`
@@ -162,21 +168,21 @@ func (u Unmanaged) IsDrift() bool {
 	return u.Exposes != "" || u.Field == "" && u.Ref.Kind == topology.KindAutoScalingGroup
 }
 
-// FindUnmanaged lists what AWS has, the manifests do not want, the inventory does not know, and kops would not remove.
-// remove are the entries of quorate.dev/remove-unmanaged: "exposed", or patterns of [topology.MatchName].
+// FindUnmanaged returns the items that exist in AWS, are in neither the manifests nor the inventory, and that kops would not
+// remove. remove holds the entries of quorate.dev/remove-unmanaged: "exposed", or patterns for [topology.MatchName].
 func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []string) []Unmanaged {
 	var found []Unmanaged
 	for ref, h := range have.All() {
 		w, wanted := want.Get(ref)
-		var foreign []Item
+		var candidates []Item
 		if wanted && topology.Owner(w) == topology.Owned {
-			ours := itemsOf(w)
-			foreign = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(ours, i) || isExclusive(w, i) })
-		} else if !wanted && topology.Owner(h) == topology.Owned && cmp.Or(rows[ref.Kind].keep, recordKept(h)) == "" {
-			foreign = []Item{{Ref: ref}}
+			desiredItems := itemsOf(w)
+			candidates = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(desiredItems, i) || isExclusive(w, i) })
+		} else if !wanted && topology.Owner(h) == topology.Owned && cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(h)) == "" {
+			candidates = []Item{{Ref: ref}}
 		}
-		for _, i := range foreign {
-			if inventory.has(i.String()) {
+		for _, i := range candidates {
+			if inventory.contains(i.String()) {
 				continue
 			}
 			u := Unmanaged{Item: i, Exposes: describeExposure(h, want)}
@@ -190,12 +196,13 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 	return found
 }
 
-// removeWithGroups extends the removal of a group to its launch template and its manifest in the state store, from which
-// kops would create it again.
+// removeWithGroups sets Remove on the launch template and the stored InstanceGroup manifest of each unmanaged group that is
+// being removed. kops would recreate the group from that manifest.
 func removeWithGroups(found []Unmanaged, have topology.Topology) {
 	var parts []Item
 	for _, u := range found {
-		if group, is := topology.Find[topology.AutoScalingGroup](have, u.Ref); is && u.Remove && u.Field == "" {
+		group, isGroup := topology.Find[topology.AutoScalingGroup](have, u.Ref)
+		if isGroup && u.Remove && u.Field == "" {
 			parts = append(parts, Item{Ref: group.LaunchTemplate}, Item{Ref: topology.StoreFile{Path: "instancegroup/" + group.Tags[topology.TagGroup]}.Ref()})
 		}
 	}
@@ -204,21 +211,22 @@ func removeWithGroups(found []Unmanaged, have topology.Topology) {
 	}
 }
 
-// classifyItem reports whether an item is someone else's, and whether it is to be kept.
-func (p Policy) classifyItem(i Item) (foreign, keep bool) {
+// classifyItem reports whether an item is unmanaged, and whether it is an unmanaged item that must be kept.
+func (p Policy) classifyItem(i Item) (unmanaged, keep bool) {
 	at := slices.IndexFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Item == i })
 	return at >= 0, at >= 0 && !p.Unmanaged[at].Remove
 }
 
-// keepUnmanagedEntries adds the entries of others to what is wanted of a resource, so that no update removes them.
+// keepUnmanagedEntries returns want plus the unmanaged entries of have that must be kept, so that an update does not remove
+// them.
 func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Resource {
 	ref := want.Ref()
 	if !slices.ContainsFunc(p.Unmanaged, func(u Unmanaged) bool { return u.Ref == ref }) {
 		return want
 	}
 	return rewriteFields(want, func(name string, field reflect.Value) {
-		if slices.Contains(additive[ref.Kind], name) {
-			field.Set(mergeEntries(field, reflect.ValueOf(valueOf(have, name)), func(key string) bool {
+		if slices.Contains(additiveFields[ref.Kind], name) {
+			field.Set(mergeEntries(field, reflect.ValueOf(fieldValue(have, name)), func(key string) bool {
 				_, keep := p.classifyItem(Item{ref, name, key})
 				return keep
 			}))
@@ -226,11 +234,13 @@ func (p Policy) keepUnmanagedEntries(want, have topology.Resource) topology.Reso
 	})
 }
 
-// mergeEntries returns want with those entries of have that are to be kept. A list gets the order of have, to compare equal.
+// mergeEntries returns want plus the entries of have for which keep returns true. A merged list follows the order of have, so
+// that the two compare equal if nothing else differs.
 func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.Value {
-	haveKeys := keysOf(have)
+	haveKeys := entryKeys(have)
 	document, statements := parsePolicy(have)
-	switch tags, isTags := reflect.TypeAssert[topology.Tags](have); {
+	tags, isTags := reflect.TypeAssert[topology.Tags](have)
+	switch {
 	case !slices.ContainsFunc(haveKeys, keep):
 		return want
 	case isTags:
@@ -240,12 +250,12 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 	case document != nil:
 		_, wanted := parsePolicy(want)
 		document["Statement"] = mergeEntries(reflect.ValueOf(wanted), reflect.ValueOf(statements), keep).Interface()
-		return reflect.ValueOf(text(document))
+		return reflect.ValueOf(formatValue(document))
 	case have.Kind() != reflect.Slice:
 		return have
 	}
 	merged := reflect.Zero(want.Type())
-	wantKeys := keysOf(want)
+	wantKeys := entryKeys(want)
 	for i, key := range haveKeys {
 		if at := slices.Index(wantKeys, key); at >= 0 {
 			merged = reflect.Append(merged, want.Index(at))
@@ -261,36 +271,41 @@ func mergeEntries(want, have reflect.Value, keep func(key string) bool) reflect.
 	return merged
 }
 
-// unmanagedResources are the whole resources that are kept.
+// unmanagedResources returns the unmanaged items that are whole resources and must be kept.
 func (p Policy) unmanagedResources(have topology.Topology) (resources []topology.Resource) {
 	for _, u := range p.Unmanaged {
-		if r, _ := have.Get(u.Ref); u.Field == "" && !u.Remove {
+		r, _ := have.Get(u.Ref)
+		if u.Field == "" && !u.Remove {
 			resources = append(resources, r)
 		}
 	}
 	return resources
 }
 
-// isChild reports whether AWS keeps a resource only as a part of those that it refers to.
+// isChild reports whether a resource can only exist as part of the resources that it refers to, as a listener or a rule does.
 func isChild(r topology.Resource) bool {
-	return r.Ref().Kind == topology.KindListener || settings[r.Ref().Kind]
+	return r.Ref().Kind == topology.KindListener || settingKinds[r.Ref().Kind]
 }
 
-// deleteWithParents plans the deletion of the unmanaged rules and listeners that cannot outlive what the plan deletes.
+// deleteWithParents plans the deletion of each unmanaged child resource, such as a rule or listener, whose parent the plan
+// deletes.
 func (p Policy) deleteWithParents(plan *Plan, have topology.Topology) {
 	for _, r := range p.unmanagedResources(have) {
 		needs := topology.Needs(r)
-		if i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete }); i >= 0 && isChild(r) {
+		i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete })
+		if i >= 0 && isChild(r) {
 			plan.Changes = append(plan.Changes, Change{Ref: r.Ref(), Effect: Delete, Have: r, Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i])})
 		}
 	}
 }
 
-// listUnmanaged lists the items that the plan keeps, except those that a lifecycle override ignores.
+// listUnmanaged fills plan.Unmanaged with the unmanaged items that the plan keeps, except those that a lifecycle override
+// ignores.
 func (p Policy) listUnmanaged(plan *Plan) {
 	for _, u := range p.Unmanaged {
 		lifecycle := p.Lifecycles.Of(u.Ref, u.Field).Lifecycle
-		removed := u.Field != "" && u.Remove && lifecycle.Manages() || plan.Change(u.Ref).Effect == Delete
+		entryRemoved := u.Field != "" && u.Remove && lifecycle.Manages()
+		removed := entryRemoved || plan.Change(u.Ref).Effect == Delete
 		if !removed && lifecycle != topology.Ignore {
 			plan.Unmanaged = append(plan.Unmanaged, u)
 		}

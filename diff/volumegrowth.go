@@ -4,19 +4,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// whyGrown is the reason of an instance with [Policy.grownVolumes].
-const whyGrown = "launched with smaller etcd volumes"
+// volumeGrownReason is the replacement reason of an instance for which [Policy.grownVolumes] returns any volume.
+const volumeGrownReason = "launched with smaller etcd volumes"
 
-// grownVolumes are the etcd volumes that are, or will be, larger than the file systems that an instance has on them.
-// Only growth by Quorate counts: it leaves [topology.TagMountedSize] on the instance.
+// grownVolumes returns the etcd volumes that are, or will be, larger than the file systems that the instance has mounted from
+// them. Only a resize by Quorate counts, which records the mounted size in the instance's tag [topology.TagMountedSize].
 func (p Policy) grownVolumes(m topology.Instance) (grown []topology.Volume) {
 	if m.Role != topology.ControlPlane {
 		return nil
 	}
 	for _, want := range topology.EtcdVolumes(p.want) {
 		have, exists := topology.Find[topology.Volume](p.have, want.Ref())
+		if !exists || have.Zone != m.Zone {
+			continue
+		}
 		mounted, tagged := m.MountedGiB[want.EtcdCluster+"/"+want.Member]
-		if exists && have.Zone == m.Zone && (want.SizeGiB > have.SizeGiB || tagged && have.SizeGiB > mounted) {
+		willGrow := want.SizeGiB > have.SizeGiB
+		hasGrown := tagged && have.SizeGiB > mounted
+		if willGrow || hasGrown {
 			grown = append(grown, want)
 		}
 	}

@@ -2,8 +2,8 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-var vpcFields = []field{
-	forbid(condition.Of(condition.VPCRangeImmutable), "cidr"),
-	on(InPlace, "amazonIPv6", "dnsSupport", "dnsHostnames", "dhcpOptions"),
+var vpcFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.VPCRangeImmutable), "cidr"),
+	compareFields(InPlace, "amazonIPv6", "dnsSupport", "dnsHostnames", "dhcpOptions"),
 	missingTags,
 }

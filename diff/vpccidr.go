@@ -2,7 +2,7 @@ package diff
 
 import "github.com/quorate/quorate/condition"
 
-// A range is its own name, so that it can only be there or not.
-var vpcCIDRFields = []field{
-	forbid(condition.Of(condition.AnotherVPC, "what", "a range"), "vpc"),
+// The CIDR is the resource's name, so a range can be added or removed, but not changed.
+var vpcCIDRFields = []fieldComparator{
+	forbidChanges(condition.Of(condition.AnotherVPC, "what", "a range"), "vpc"),
 }

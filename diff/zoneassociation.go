@@ -1,5 +1,5 @@
 package diff
 
-var zoneAssociationFields = []field{
-	on(Replace, "vpc"),
+var zoneAssociationFields = []fieldComparator{
+	compareFields(Replace, "vpc"),
 }

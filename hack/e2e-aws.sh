@@ -39,7 +39,7 @@ commit() {
 
 start_service() {
 	# shellcheck disable=SC2086 # RUN_FLAGS has several words
-	quorate run --repo clusters.git --state service --poll 2s ${RUN_FLAGS:-} >>service.log 2>&1 &
+	quorate run --repo clusters.git --cache-dir service --poll 2s ${RUN_FLAGS:-} >>service.log 2>&1 &
 	service=$!
 }
 

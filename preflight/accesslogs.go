@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkAccessLogs checks the buckets into which load balancers are to write who called. AWS refuses a bad one only when
-// the load balancer is there, and everything that it stands on.
+// checkAccessLogs checks the S3 buckets for load balancer access logs. AWS would only reject a bad bucket after the load
+// balancer and all of its dependencies have been created.
 func checkAccessLogs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	add := func(c Change, log topology.AccessLog) {
-		if log.Bucket != "" && c.has("accessLog") {
+		if log.Bucket != "" && c.touches("accessLog") {
 			users[log.Bucket] = c.Ref
 		}
 	}
@@ -28,35 +28,35 @@ func checkAccessLogs(ctx context.Context, c awsapi.Clients, in Input, f *Finding
 	for _, b := range changesOf[topology.ClassicELB](in) {
 		add(b.Change, b.want.AccessLog)
 	}
-	return ask(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, bucket string, f *Findings) error {
+	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, bucket string, f *Findings) error {
 		region, err := awsapi.BucketRegion(ctx, c.S3, bucket)
 		switch {
 		case awsapi.Code(err) == "NoSuchBucket":
-			f.problem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
+			f.addProblem(users[bucket], condition.Of(condition.LogBucketMissing, "bucket", bucket, "region", in.Region))
 		case err != nil:
 			return err
 		case region != in.Region:
-			f.problem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
+			f.addProblem(users[bucket], condition.Of(condition.LogBucketElsewhere, "bucket", bucket, "other", region, "region", in.Region))
 		default:
-			return judgeLogPolicy(ctx, c.S3, bucket, f)
+			return checkLogBucketPolicy(ctx, c.S3, bucket, f)
 		}
 		return nil
 	})
 }
 
-// judgeLogPolicy warns of a bucket whose policy allows no writes. It is no problem yet: AWS may write the
-// policy itself when the log is switched on.
-func judgeLogPolicy(ctx context.Context, api *s3.Client, bucket string, f *Findings) error {
+// checkLogBucketPolicy warns if the bucket's policy allows no writes. This is only a warning, because AWS may add the policy
+// itself when logging is enabled.
+func checkLogBucketPolicy(ctx context.Context, api *s3.Client, bucket string, f *Findings) error {
 	out, err := api.GetBucketPolicy(ctx, &s3.GetBucketPolicyInput{Bucket: &bucket})
 	var writers []string
 	switch {
 	case err == nil:
-		writers, err = allowedBy(aws.ToString(out.Policy), "s3:PutObject")
+		writers, err = allowedPrincipals(aws.ToString(out.Policy), "s3:PutObject")
 	case awsapi.Code(err) == "NoSuchBucketPolicy":
 		err = nil
 	}
 	if err == nil && len(writers) == 0 {
-		f.warn("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; see \"Attach a policy to your S3 bucket\" in its guide to Elastic Load Balancing", bucket)
+		f.addWarning("bucket %s has no policy that lets load balancers write into it, and AWS may refuse to put the access log there; see \"Attach a policy to your S3 bucket\" in its guide to Elastic Load Balancing", bucket)
 	}
 	return err
 }

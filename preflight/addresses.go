@@ -13,53 +13,53 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// reservedAddresses are the first four addresses and the last one of every subnet, which AWS keeps
-// (Amazon VPC User Guide, "Subnet CIDR blocks").
+// reservedAddresses is how many addresses AWS reserves in every subnet: the first four and the last one (Amazon VPC User Guide,
+// "Subnet CIDR blocks").
 const reservedAddresses = 5
 
-// checkAddresses verifies that what is to come finds addresses. Discovery has seen how many are free, so
-// that no call is made.
+// checkAddresses checks that the subnets have enough free IP addresses for the new NAT gateways, load balancers and instances.
+// It makes no API call, because discovery has already read the number of free addresses.
 func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
-	needs := map[topology.Ref]need{}
-	add := func(subnet topology.Ref, n int, what string) {
+	needs := map[topology.Ref]addressDemand{}
+	add := func(subnet topology.Ref, n int, user string) {
 		if n > 0 {
-			have := needs[subnet]
-			needs[subnet] = need{have.count + n, append(have.users, what)}
+			previous := needs[subnet]
+			needs[subnet] = addressDemand{previous.count + n, append(previous.users, user)}
 		}
 	}
 	for _, c := range changesOf[topology.NATGateway](in) {
-		if c.creates() {
+		if c.isCreate() {
 			add(c.want.Subnet, 1, c.Ref.String())
 		}
 	}
 	for _, c := range changesOf[topology.LoadBalancer](in) {
 		for _, m := range c.want.Subnets {
-			if c.creates() {
+			if c.isCreate() {
 				add(m.Subnet, 1, c.Ref.String())
 			}
 		}
 	}
-	for _, a := range arrivals(in) {
-		for _, subnet := range a.group.Subnets {
-			add(subnet, a.count/len(a.group.Subnets), a.group.Ref().String())
+	for _, up := range findScaleUps(in) {
+		for _, subnet := range up.group.Subnets {
+			add(subnet, up.count/len(up.group.Subnets), up.group.Ref().String())
 		}
-		judgeGroup(in, a, f)
+		checkGroupAddresses(in, up, f)
 	}
 	for _, subnet := range slices.SortedFunc(maps.Keys(needs), topology.CompareRefs) {
 		if free, known := freeAddresses(in, subnet); known && free < needs[subnet].count {
-			f.problem(subnet, condition.Of(condition.SubnetFull, "free", printable.Count(free, "free address", "free addresses"), "needs", needs[subnet]))
+			f.addProblem(subnet, condition.Of(condition.SubnetFull, "available", "the subnet has "+printable.Count(free, "free address", "free addresses"), "needed", needs[subnet]))
 		}
 	}
 	return nil
 }
 
-// need is how many addresses of a subnet are wanted, and by what.
-type need struct {
+// An addressDemand is how many addresses the plan needs in one subnet, and which resources need them.
+type addressDemand struct {
 	count int
 	users []string
 }
 
-func (n need) String() string {
+func (n addressDemand) String() string {
 	verb := "need"
 	if len(n.users) == 1 {
 		verb = "needs"
@@ -67,29 +67,32 @@ func (n need) String() string {
 	return fmt.Sprintf("%s %s %d", strings.Join(n.users, " and "), verb, n.count)
 }
 
-// judgeGroup asks for the instances that no even share of any subnet covers.
-func judgeGroup(in Input, a arrival, f *Findings) {
+// checkGroupAddresses checks that the subnets of a group together have room for its new instances. The check of each subnet
+// misses the remainder that is left when the instances are divided evenly.
+func checkGroupAddresses(in Input, up scaleUp, f *Findings) {
 	free := 0
-	for _, subnet := range a.group.Subnets {
+	for _, subnet := range up.group.Subnets {
 		n, known := freeAddresses(in, subnet)
 		if !known {
 			return
 		}
 		free += n
 	}
-	if len(a.group.Subnets) > 1 && free < a.count {
-		f.problem(a.group.Ref(), condition.Of(condition.SubnetsFull, "free", printable.Count(free, "free address", "free addresses"), "count", a.count))
+	if len(up.group.Subnets) > 1 && free < up.count {
+		f.addProblem(up.group.Ref(), condition.Of(condition.SubnetFull,
+			"available", "its subnets together have "+printable.Count(free, "free address", "free addresses"), "needed", fmt.Sprintf("%d instances are needed", up.count)))
 	}
 }
 
-// freeAddresses are those that AWS counts, or all of a subnet that is to be made. Subnets without IPv4
-// are not known.
+// freeAddresses returns the number of free addresses that AWS reports for a subnet, or all usable addresses if the subnet is
+// yet to be created. known is false if neither applies, for example for a new subnet without IPv4.
 func freeAddresses(in Input, ref topology.Ref) (n int, known bool) {
 	if n, found := in.Have.Facts.FreeAddresses[ref]; found {
 		return n, true
 	}
 	s, ok := topology.Find[topology.Subnet](in.Want, ref)
-	if !ok || !s.CIDR.IsValid() || !s.CIDR.Addr().Is4() || s.Ownership != topology.Owned {
+	hasIPv4 := s.CIDR.IsValid() && s.CIDR.Addr().Is4()
+	if !ok || !hasIPv4 || s.Ownership != topology.Owned {
 		return 0, false
 	}
 	return 1<<(32-s.CIDR.Bits()) - reservedAddresses, true

@@ -15,49 +15,51 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkCertificates checks the certificates of ACM that load balancers are to show. One that was never issued is refused
-// when the load balancer is there.
+// checkCertificates checks the ACM certificates of load balancer listeners. AWS would only reject a certificate that was never
+// issued after the load balancer has been created.
 func checkCertificates(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	add := func(arn string, user topology.Ref) {
-		if strings.Contains(arn, ":acm:") { // those of IAM were issued before they came there
+		if strings.Contains(arn, ":acm:") { // IAM server certificates are already issued when they are uploaded
 			users[arn] = user
 		}
 	}
 	for _, l := range changesOf[topology.Listener](in) {
-		if l.has("certificate") {
+		if l.touches("certificate") {
 			add(l.want.Certificate, l.Ref)
 		}
 	}
 	for _, b := range changesOf[topology.ClassicELB](in) {
 		for _, l := range b.want.Listeners {
-			if b.has("listeners") {
+			if b.touches("listeners") {
 				add(l.Certificate, b.Ref)
 			}
 		}
 	}
-	return ask(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, arn string, f *Findings) error {
+	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, arn string, f *Findings) error {
 		out, err := c.ACM.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
 		switch {
 		case awsapi.NotFound(err):
-			f.problem(users[arn], condition.Of(condition.CertificateMissing, "arn", arn))
+			f.addProblem(users[arn], condition.Of(condition.ReferenceNotFound,
+				"kind", "certificate", "id", arn, "where", in.Region, "field", "spec.api.loadBalancer.sslCertificate"))
 		case err != nil:
 			return err
 		case out.Certificate == nil:
 			return errors.New("the answer has no certificate")
 		default:
-			judgeCertificate(users[arn], arn, out.Certificate.Status, f)
+			checkCertificateStatus(users[arn], arn, out.Certificate.Status, f)
 		}
 		return nil
 	})
 }
 
-func judgeCertificate(user topology.Ref, arn string, status acmtypes.CertificateStatus, f *Findings) {
+// checkCertificateStatus reports a problem if the certificate was never issued, and a warning for any other status but ISSUED.
+func checkCertificateStatus(user topology.Ref, arn string, status acmtypes.CertificateStatus, f *Findings) {
 	switch status {
 	case acmtypes.CertificateStatusIssued:
 	case acmtypes.CertificateStatusPendingValidation, acmtypes.CertificateStatusValidationTimedOut, acmtypes.CertificateStatusFailed:
-		f.problem(user, condition.Of(condition.CertificateNotIssued, "arn", arn, "status", status))
+		f.addProblem(user, condition.Of(condition.CertificateNotIssued, "arn", arn, "status", status))
 	default:
-		f.warn("certificate %s is %s, and clients may not trust the API's load balancer", arn, status)
+		f.addWarning("certificate %s is %s, and clients may not trust the API's load balancer", arn, status)
 	}
 }

@@ -59,7 +59,7 @@ func worlds(t *testing.T) map[string]awsapi.Clients {
 func TestContractPlacesAreToldAlike(t *testing.T) {
 	for name, clients := range worlds(t) {
 		t.Run(name, func(t *testing.T) {
-			zones, err := knownZones(t.Context(), clients.EC2)
+			zones, err := describeZones(t.Context(), clients.EC2)
 			if err != nil || zones["us-east-1a"].State != ec2types.AvailabilityZoneStateAvailable {
 				t.Errorf("zone us-east-1a is %q (%v)", zones["us-east-1a"].State, err)
 			}
@@ -70,7 +70,7 @@ func TestContractPlacesAreToldAlike(t *testing.T) {
 			if err != nil || len(offered.InstanceTypeOfferings) != 1 || aws.ToString(offered.InstanceTypeOfferings[0].Location) != "us-east-1a" {
 				t.Errorf("t3.medium is offered %+v (%v)", offered, err)
 			}
-			if n, err := limitOf(t.Context(), clients.Quotas, vpcQuota); err != nil || n != 5 {
+			if n, err := getQuotaLimit(t.Context(), clients.Quotas, vpcQuota); err != nil || n != 5 {
 				t.Errorf("the account may have %d VPCs (%v)", n, err)
 			}
 		})

@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkElasticIPs verifies that the elastic IPs that manifests give are there and free. A NAT gateway takes one that is in
-// use, and fails minutes later.
+// checkElasticIPs checks that the elastic IPs named in the manifests exist and are not associated. AWS accepts a NAT gateway
+// with an address that is in use, and the gateway fails minutes later.
 func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	users := awaited(in)
+	users := findRequiredElasticIPs(in)
 	if len(users) == 0 {
 		return nil
 	}
@@ -27,44 +27,44 @@ func checkElasticIPs(ctx context.Context, c awsapi.Clients, in Input, f *Finding
 	if err != nil {
 		return err
 	}
-	there := map[string]ec2types.Address{}
+	addresses := map[string]ec2types.Address{}
 	for _, a := range out.Addresses {
-		there[aws.ToString(a.AllocationId)] = a
+		addresses[aws.ToString(a.AllocationId)] = a
 	}
 	for _, id := range ids {
-		switch a, found := there[id]; {
+		switch a, found := addresses[id]; {
 		case !found:
-			f.problem(users[id], condition.Of(condition.ElasticIPMissing, "id", id, "region", in.Region))
+			f.addProblem(users[id], condition.Of(condition.ReferenceNotFound, "kind", "elastic IP", "id", id, "where", in.Region, "field", "the id"))
 		case aws.ToString(a.AssociationId) != "":
-			at := cmp.Or(aws.ToString(a.InstanceId), aws.ToString(a.NetworkInterfaceId))
-			f.problem(users[id], condition.Of(condition.ElasticIPInUse, "id", id, "user", at, "association", aws.ToString(a.AssociationId)))
+			associatedWith := cmp.Or(aws.ToString(a.InstanceId), aws.ToString(a.NetworkInterfaceId))
+			f.addProblem(users[id], condition.Of(condition.ElasticIPInUse, "id", id, "user", associatedWith, "association", aws.ToString(a.AssociationId)))
 		}
 	}
 	return nil
 }
 
-// awaited are the elastic IPs of others that something new is to have, by their ids. What the plan itself frees is not
-// among them.
-func awaited(in Input) map[string]topology.Ref {
+// findRequiredElasticIPs returns the existing, user-supplied elastic IPs that new NAT gateways and load balancers will use, as
+// a map from allocation ID to the new resource. It leaves out the addresses that the plan itself frees.
+func findRequiredElasticIPs(in Input) map[string]topology.Ref {
 	users := map[string]topology.Ref{}
 	freed := map[string]bool{}
-	note := func(c Change, address topology.Ref) {
-		id, there := in.Have.Bindings.ID(address)
+	record := func(c Change, address topology.Ref) {
+		id, exists := in.Have.Bindings.ID(address)
 		shared, _ := topology.Find[topology.ElasticIP](in.Want, address)
 		switch {
-		case !there || id == "":
-		case c.removes():
+		case !exists || id == "":
+		case c.isDelete():
 			freed[id] = true
-		case c.creates() && (address.Kind == topology.KindGiven || shared.Ownership == topology.Shared):
+		case c.isCreate() && (address.Kind == topology.KindGiven || shared.Ownership == topology.Shared):
 			users[id] = c.Ref
 		}
 	}
 	for _, g := range changesOf[topology.NATGateway](in) {
-		note(g.Change, g.either().(topology.NATGateway).ElasticIP)
+		record(g.Change, g.wantOrHave().(topology.NATGateway).ElasticIP)
 	}
 	for _, b := range changesOf[topology.LoadBalancer](in) {
-		for _, m := range b.either().(topology.LoadBalancer).Subnets {
-			note(b.Change, m.Allocation)
+		for _, m := range b.wantOrHave().(topology.LoadBalancer).Subnets {
+			record(b.Change, m.Allocation)
 		}
 	}
 	maps.DeleteFunc(users, func(id string, _ topology.Ref) bool { return freed[id] })

@@ -16,77 +16,80 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkKeys checks the keys that new disks are to be encrypted with. EC2 takes any key, and tells of a bad one by a
-// volume that breaks, or an instance that ends at once.
+// checkKeys checks the KMS keys for new volumes and launch templates. EC2 accepts any key, and a bad one only shows later, as a
+// failed volume or an instance that terminates immediately.
 func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	templates := map[string]topology.Ref{}
 	for _, v := range changesOf[topology.Volume](in) {
-		if v.creates() && v.want.KMSKey != "" {
+		if v.isCreate() && v.want.KMSKey != "" {
 			users[v.want.KMSKey] = v.Ref
 		}
 	}
 	for _, t := range changesOf[topology.LaunchTemplate](in) {
 		for _, d := range t.want.BlockDevices {
-			if t.has("blockDevices") && d.KMSKey != "" {
+			if t.touches("blockDevices") && d.KMSKey != "" {
 				templates[d.KMSKey] = t.Ref
 			}
 		}
 	}
 	maps.Copy(users, templates)
 	keys := slices.Sorted(maps.Keys(users))
-	return ask(ctx, keys, f, func(ctx context.Context, key string, f *Findings) error {
+	return checkConcurrently(ctx, keys, f, func(ctx context.Context, key string, f *Findings) error {
 		out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
 		switch {
 		case awsapi.NotFound(err):
-			f.problem(users[key], condition.Of(condition.KeyMissing, "key", key, "region", in.Region))
+			f.addProblem(users[key], condition.Of(condition.ReferenceNotFound, "kind", "KMS key", "id", key, "where", in.Region, "field", "the key"))
 		case err != nil:
 			return err
 		default:
-			judgeKey(users[key], key, out.KeyMetadata, f)
-			if template, launches := templates[key]; launches && len(f.Problems) == 0 && out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
-				return judgeLaunches(ctx, c.KMS, template, out.KeyMetadata, f)
+			checkKeyMetadata(users[key], key, out.KeyMetadata, f)
+			if template, usedByTemplate := templates[key]; usedByTemplate && len(f.Problems) == 0 && out.KeyMetadata.KeyManager == kmstypes.KeyManagerTypeCustomer {
+				return checkAutoScalingKeyAccess(ctx, c.KMS, template, out.KeyMetadata, f)
 			}
 		}
 		return nil
 	})
 }
 
-func judgeKey(user topology.Ref, key string, is *kmstypes.KeyMetadata, f *Findings) {
+// checkKeyMetadata reports a problem if the key is not enabled, or is not a symmetric encryption key.
+func checkKeyMetadata(user topology.Ref, key string, metadata *kmstypes.KeyMetadata, f *Findings) {
 	switch {
-	case is.KeyState != kmstypes.KeyStateEnabled:
-		f.problem(user, condition.Of(condition.KeyDisabled, "key", key, "state", is.KeyState, "id", aws.ToString(is.KeyId)))
-	case is.KeySpec != kmstypes.KeySpecSymmetricDefault || is.KeyUsage != kmstypes.KeyUsageTypeEncryptDecrypt:
-		f.problem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", is.KeyUsage, "spec", is.KeySpec))
+	case metadata.KeyState != kmstypes.KeyStateEnabled:
+		f.addProblem(user, condition.Of(condition.KeyDisabled, "key", key, "state", metadata.KeyState, "id", aws.ToString(metadata.KeyId)))
+	case metadata.KeySpec != kmstypes.KeySpecSymmetricDefault || metadata.KeyUsage != kmstypes.KeyUsageTypeEncryptDecrypt:
+		f.addProblem(user, condition.Of(condition.KeyUnsuitable, "key", key, "usage", metadata.KeyUsage, "spec", metadata.KeySpec))
 	}
 }
 
-// scalingRole is what Auto Scaling starts instances as. AWS lets it use the keys of AWS, and none of a customer's.
-const scalingRole = "AWSServiceRoleForAutoScaling"
+// autoScalingRole is the service-linked role with which Auto Scaling launches instances. By default it may use AWS managed
+// keys, but not customer managed keys.
+const autoScalingRole = "AWSServiceRoleForAutoScaling"
 
-// judgeLaunches checks whether Auto Scaling may use a customer's key: by the key's own policy, or by a grant. If not, every
-// instance ends while it starts, and says "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
-func judgeLaunches(ctx context.Context, api *kms.Client, template topology.Ref, is *kmstypes.KeyMetadata, f *Findings) error {
-	has, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: is.KeyId})
+// checkAutoScalingKeyAccess checks that the key policy or a grant lets Auto Scaling use a customer managed key. Otherwise every
+// instance terminates during launch with "Client.InternalError" or "Client.InvalidKMSKey.InvalidState".
+func checkAutoScalingKeyAccess(ctx context.Context, api *kms.Client, template topology.Ref, metadata *kmstypes.KeyMetadata, f *Findings) error {
+	policy, err := api.GetKeyPolicy(ctx, &kms.GetKeyPolicyInput{KeyId: metadata.KeyId})
 	if err != nil {
 		return err
 	}
-	users, err := allowedBy(aws.ToString(has.Policy), "kms:CreateGrant")
-	if err != nil || slices.ContainsFunc(users, mayBeScaling) {
+	principals, err := allowedPrincipals(aws.ToString(policy.Policy), "kms:CreateGrant")
+	if err != nil || slices.ContainsFunc(principals, mayBeAutoScalingRole) {
 		return err
 	}
-	partition, _, _ := strings.Cut(aws.ToString(is.Arn), ":kms:")
-	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s", partition, aws.ToString(is.AWSAccountId), scalingRole)
-	granted, err := api.ListGrants(ctx, &kms.ListGrantsInput{KeyId: is.KeyId, GranteePrincipal: &role})
+	partition, _, _ := strings.Cut(aws.ToString(metadata.Arn), ":kms:")
+	role := fmt.Sprintf("%s:iam::%s:role/aws-service-role/autoscaling.amazonaws.com/%s", partition, aws.ToString(metadata.AWSAccountId), autoScalingRole)
+	granted, err := api.ListGrants(ctx, &kms.ListGrantsInput{KeyId: metadata.KeyId, GranteePrincipal: &role})
 	if err != nil || len(granted.Grants) > 0 {
 		return err
 	}
-	f.problem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(is.KeyId), "role", role))
+	f.addProblem(template, condition.Of(condition.KeyNotGranted, "key", aws.ToString(metadata.KeyId), "role", role))
 	return nil
 }
 
-// mayBeScaling reports whether a policy means Auto Scaling's role, or might: KMS shows some roles by their ids.
-// The account as a whole is not it: IAM gives the role no keys.
-func mayBeScaling(principal string) bool {
-	return principal == "*" || strings.HasPrefix(principal, "AROA") || strings.Contains(principal, scalingRole)
+// mayBeAutoScalingRole reports whether a principal in a key policy is, or could be, the Auto Scaling role. KMS shows some roles
+// by their unique ID, which starts with AROA. The account principal does not count, because the role's IAM policy grants no
+// access to keys.
+func mayBeAutoScalingRole(principal string) bool {
+	return principal == "*" || strings.HasPrefix(principal, "AROA") || strings.Contains(principal, autoScalingRole)
 }

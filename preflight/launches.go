@@ -18,45 +18,46 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// dry is what every input of a mutating call in this package has for DryRun.
+// dry is the DryRun value of every mutating call in this package. A test in internal/archtest checks for it by name.
 var dry = aws.Bool(true)
 
-// noSubnet is a well-formed id that AWS gives to nothing. It plays a subnet that is not there yet: AWS checks the permission first.
-const noSubnet = "subnet-00000000000000000"
+// placeholderSubnetID is a well-formed ID that no subnet has. It stands in for a subnet that does not exist yet, which works
+// because EC2 checks permissions first.
+const placeholderSubnetID = "subnet-00000000000000000"
 
-// launch is the first instance that a group would get from a template.
+// A launch is a launch template to test in a dry run, with a group that uses it.
 type launch struct {
 	template topology.LaunchTemplate
 	group    topology.AutoScalingGroup
 }
 
-// checkLaunches asks EC2 whether it would start instances from the templates that change. It takes a template without
-// checking what is in it, and Auto Scaling would tell when everything else is made.
+// checkLaunches asks EC2 in a dry run whether it would launch instances from the changed templates. EC2 does not validate a
+// template's content, so errors would otherwise only appear in Auto Scaling, after everything else has been created.
 func checkLaunches(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
-	return ask(ctx, launchesOf(in), f, func(ctx context.Context, l launch, f *Findings) error { return l.try(ctx, c.EC2, in, f) })
+	return checkConcurrently(ctx, selectLaunches(in), f, func(ctx context.Context, l launch, f *Findings) error { return l.dryRun(ctx, c.EC2, in, f) })
 }
 
-// launchesOf has one for each template, and only one where the subnets are not there yet: of those EC2 tells no more than
-// whether instances may be started at all.
-func launchesOf(in Input) (list []launch) {
-	var first []launch
+// selectLaunches returns one launch for each changed template whose subnet exists. Of the templates whose subnet does not exist
+// yet it returns only the first, because a dry run then only shows whether instances may be launched at all.
+func selectLaunches(in Input) (list []launch) {
+	var withoutSubnet []launch
 	for _, t := range changesOf[topology.LaunchTemplate](in) {
 		_, hasImage := in.Have.Bindings[topology.Ref{Kind: topology.KindImage, Name: t.want.Image}]
-		group := userOf(in, t.Ref)
-		if t.removes() || !hasImage || len(group.Subnets) == 0 {
+		group := findGroupUsing(in, t.Ref)
+		if t.isDelete() || !hasImage || len(group.Subnets) == 0 {
 			continue
 		}
-		if _, there := in.Have.Bindings.ID(group.Subnets[0]); there {
+		if _, subnetExists := in.Have.Bindings.ID(group.Subnets[0]); subnetExists {
 			list = append(list, launch{t.want, group})
-		} else if first == nil {
-			first = append(first, launch{t.want, group})
+		} else if withoutSubnet == nil {
+			withoutSubnet = append(withoutSubnet, launch{t.want, group})
 		}
 	}
-	return append(list, first...)
+	return append(list, withoutSubnet...)
 }
 
-// userOf is a group whose instances are made from the template.
-func userOf(in Input, template topology.Ref) topology.AutoScalingGroup {
+// findGroupUsing returns the first desired group that uses the launch template, or the zero group.
+func findGroupUsing(in Input, template topology.Ref) topology.AutoScalingGroup {
 	groups := topology.Of[topology.AutoScalingGroup](in.Want)
 	i := slices.IndexFunc(groups, func(g topology.AutoScalingGroup) bool { return g.LaunchTemplate == template })
 	if i < 0 {
@@ -65,76 +66,86 @@ func userOf(in Input, template topology.Ref) topology.AutoScalingGroup {
 	return groups[i]
 }
 
-// try asks for one instance in a dry run.
-func (l launch) try(ctx context.Context, api *ec2.Client, in Input, f *Findings) error {
-	subnet, there := in.Have.Bindings.ID(l.group.Subnets[0])
-	request, err := l.request(in.Have.Bindings, cmp.Or(subnet, noSubnet))
+// dryRun calls RunInstances for one instance in a dry run, and records a problem or warning if EC2 refuses. It returns an error
+// only if EC2 gave no verdict.
+func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, f *Findings) error {
+	subnet, subnetExists := in.Have.Bindings.ID(l.group.Subnets[0])
+	request, err := l.buildRequest(in.Have.Bindings, cmp.Or(subnet, placeholderSubnetID))
 	if err != nil {
 		return err
 	}
-	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = capacityIsFinal{o.Retryer} })
+	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{o.Retryer} })
 	action, denied := awsapi.Denied(err)
+	changesSubnetIPv6 := slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.touches("ipv6CIDR") })
 	switch {
 	case awsapi.DeniedByOrganizations(err):
-		f.warn("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template", action, l.group.Name)
-	case err == nil, awsapi.DryRunPassed(err), denied && in.ReadOnly, !there && !denied && refused(err):
-	case denied && strings.Contains(err.Error(), noSubnet):
+		f.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template", action, l.group.Name)
+	case err == nil, awsapi.DryRunPassed(err):
+	case denied && in.ReadOnly: // another role applies the plan
+	case !subnetExists && !denied && isClientError(err): // EC2 got past the permission check, and rejected the placeholder
+	case denied && strings.Contains(err.Error(), placeholderSubnetID): // the real subnet may be allowed
 	case denied:
-		f.problem(l.template.Ref(), condition.Of(condition.LaunchDenied, "action", action, "group", l.group.Name, "how", awsapi.Remedy(action)))
-	case !refused(err) && !lacksCapacity(err):
+		f.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
+			"action", action, "changes", "a dry run for an instance of "+l.group.Name+" needs", "how", awsapi.Remedy(action)))
+	case !isClientError(err) && !lacksCapacity(err):
 		return err
-	case toldElsewhere(err), lagging(err):
-	case lasting(err) && !slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.has("ipv6CIDR") }):
-		f.problem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
+	case isReportedByOtherCheck(err), isPropagationDelay(err):
+	case isTemplateError(err) && !changesSubnetIPv6:
+		f.addProblem(l.template.Ref(), condition.Of(condition.LaunchRefused, "why", awsapi.Explain(err)))
 	default:
-		f.warn("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
+		f.addWarning("EC2 cannot launch an instance of %s at the moment: %s", l.group.Name, awsapi.Explain(err))
 	}
 	return nil
 }
 
 func lacksCapacity(err error) bool { return awsapi.Code(err) == "InsufficientInstanceCapacity" }
 
-// capacityIsFinal does not retry a launch in a zone that is full or down. EC2 reports that as a server error, and the retries would
-// delay a restore by minutes.
-type capacityIsFinal struct{ aws.Retryer }
+// noCapacityRetryer does not retry a launch in a zone that is full or down. EC2 reports that as a server error, and the retries
+// would delay a restore by minutes.
+type noCapacityRetryer struct{ aws.Retryer }
 
-func (r capacityIsFinal) IsErrorRetryable(err error) bool {
+func (r noCapacityRetryer) IsErrorRetryable(err error) bool {
 	return !lacksCapacity(err) && r.Retryer.IsErrorRetryable(err)
 }
 
-// refused reports that AWS has answered, and says no.
-func refused(err error) bool {
+// isClientError reports whether AWS rejected the request itself, as opposed to a server error, throttling or bad credentials.
+func isClientError(err error) bool {
 	api, ok := errors.AsType[smithy.APIError](err)
-	return ok && api.ErrorFault() != smithy.FaultServer && !awsapi.Throttled(err) && !awsapi.BadCredentials(err)
+	if !ok || api.ErrorFault() == smithy.FaultServer {
+		return false
+	}
+	return !awsapi.Throttled(err) && !awsapi.BadCredentials(err)
 }
 
-// toldElsewhere are refusals that other checks tell with the way out.
-func toldElsewhere(err error) bool {
+// isReportedByOtherCheck reports whether another preflight check finds the same problem, and reports it with a remedy.
+func isReportedByOtherCheck(err error) bool {
 	code := awsapi.Code(err)
-	return code == "Unsupported" && strings.Contains(err.Error(), "Availability Zone") || code == "InvalidGroup.NotFound" || code == "InsufficientFreeAddressesInSubnet"
+	typeNotOffered := code == "Unsupported" && strings.Contains(err.Error(), "Availability Zone")
+	return typeNotOffered || code == "InvalidGroup.NotFound" || code == "InsufficientFreeAddressesInSubnet"
 }
 
-// lagging reports that EC2 does not know yet of something that the observation has shown.
-func lagging(err error) bool {
+// isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that discovery
+// has found.
+func isPropagationDelay(err error) bool {
 	return awsapi.Propagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
 }
 
-// lasting are refusals that only another template repairs. Of the others, such as a quota that is used up, an instance that
-// goes may make room.
-func lasting(err error) bool {
+// isTemplateError reports whether only a change to the launch template can fix the error. Other errors, such as an exhausted
+// quota, may clear up when an instance is terminated.
+func isTemplateError(err error) bool {
 	return slices.ContainsFunc([]string{"Invalid", "Missing", "Unsupported", "OptInRequired"}, func(prefix string) bool { return strings.HasPrefix(awsapi.Code(err), prefix) })
 }
 
-// request carries the whole template, because policies have conditions on any part of it, such as IMDSv2 or encryption. It
-// leaves out only references to what does not exist yet.
-func (l launch) request(ids topology.Bindings, subnet string) (*ec2.RunInstancesInput, error) {
+// buildRequest returns the dry-run RunInstances request. It includes the whole template, because IAM policies can have
+// conditions on any part of it, such as IMDSv2 or encryption. Only references to resources that do not exist yet are left out.
+func (l launch) buildRequest(ids topology.Bindings, subnet string) (*ec2.RunInstancesInput, error) {
 	t := l.template
-	if types := typesOf(l.group, t); len(types) > 0 {
+	if types := instanceTypesOf(l.group, t); len(types) > 0 {
 		t.InstanceType = types[0]
 	}
 	data := launchtemplate.Data(t, ids[topology.Ref{Kind: topology.KindImage, Name: t.Image}], ids[topology.Ref{Kind: topology.KindRootDevice, Name: t.Image}], ids)
 	data.NetworkInterfaces[0].SubnetId = &subnet
-	// The SDK has different types with the same field names for the two requests.
+	// The SDK has separate types with the same field names for launch templates and RunInstances, so convert through JSON.
 	encoded, err := json.Marshal(data)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func TestATemplateThatMakesNoInstanceIsFoundByADryRun(t *testing.T) {
 		"a quota is used up until one goes":  {answer: trier{code: "VcpuLimitExceeded"}, warn: "EC2 cannot launch an instance of g at the moment"},
 		"nothing can be told of new subnets": {answer: trier{code: "InvalidSubnetID.NotFound"}, fresh: true},
 		"nobody may": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: iam:PassRole on resource: x "},
-			problem: "AWS denied iam:PassRole in a dry run for an instance of g; grant what quorate iam-policy --apply prints"},
+			problem: "IAM does not allow this role iam:PassRole, and a dry run for an instance of g needs it; grant what quorate iam-policy --apply prints"},
 		"nobody may in a subnet without tags": {answer: trier{code: "UnauthorizedOperation", message: "You are not authorized to perform: ec2:RunInstances on resource: "}, fresh: true},
 		"a new profile is not known yet":      {answer: trier{code: "InvalidParameterValue", message: "Invalid IAM Instance Profile name "}},
 		"Organizations denies it":             {answer: trier{code: "UnauthorizedOperation", message: "with an explicit deny in a service control policy "}, warn: "a service control policy denied"},

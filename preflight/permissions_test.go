@@ -197,15 +197,15 @@ func TestThePrintedPolicyAllowsAllThatIsAskedBeyondDoubt(t *testing.T) {
 	if err := sim.Enforce([]byte(strings.ReplaceAll(text.String(), "hostedzone/*", "hostedzone/Z1"))); err != nil {
 		t.Fatal(err)
 	}
-	api, tasks := connect(t, url).IAM, tasksOf(in)
+	api, tasks := connect(t, url).IAM, buildSimulations(in)
 	for kind := range permits {
 		if tasks[kind] == nil {
 			t.Errorf("nothing is asked about a %s", kind)
 		}
 	}
 	for kind, task := range tasks {
-		if denied, err := task.ask(t.Context(), api, in, "arn:aws:iam::123456789012:user/ann"); err != nil || task.doubted {
-			t.Errorf("%s: of %v on %s not all are allowed; denied are %v (%v)", kind, task.actions, task.on, denied, err)
+		if denied, err := task.simulate(t.Context(), api, in, "arn:aws:iam::123456789012:user/ann"); err != nil || task.hasDenial {
+			t.Errorf("%s: of %v on %s not all are allowed; denied are %v (%v)", kind, task.actions, task.arnSuffix, denied, err)
 		}
 	}
 }
@@ -246,7 +246,7 @@ func TestEveryActionOfApplyingIsAskedBeforehandOrHasAReason(t *testing.T) {
 		return list
 	}
 	var asked []string
-	for _, task := range tasksOf(in) {
+	for _, task := range buildSimulations(in) {
 		asked = slices.AppendSeq(asked, maps.Keys(task.actions))
 	}
 	changing := slices.DeleteFunc(actionsOf(policy[len(planning):]), func(action string) bool { return slices.Contains(actionsOf(planning), action) })

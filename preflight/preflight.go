@@ -13,63 +13,64 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Change is one thing that the plan would do.
+// A Change is one change of the plan to check.
 type Change struct {
 	Ref topology.Ref
-	// Want is nil for a removal, and Have for a creation.
+	// Want is nil for a deletion, and Have is nil for a creation.
 	Want, Have topology.Resource
-	// Fields are the paths of the fields that would change; empty for creations and removals.
+	// Fields lists the paths of the fields that would change. It is empty for creations and deletions.
 	Fields []string
 }
 
-func (c Change) creates() bool { return c.Have == nil && c.Want != nil }
-func (c Change) removes() bool { return c.Want == nil }
+func (c Change) isCreate() bool { return c.Have == nil && c.Want != nil }
+func (c Change) isDelete() bool { return c.Want == nil }
 
-// either is the wanted side, or the other one where nothing is wanted any more.
-func (c Change) either() topology.Resource { return cmp.Or(c.Want, c.Have) }
+// wantOrHave returns the desired resource, or the actual one for a deletion.
+func (c Change) wantOrHave() topology.Resource { return cmp.Or(c.Want, c.Have) }
 
-// has reports whether the change creates the resource, or touches a field whose path begins so.
-func (c Change) has(path string) bool {
-	return c.creates() || slices.ContainsFunc(c.Fields, func(f string) bool { return strings.HasPrefix(f, path) })
+// touches reports whether the change creates the resource, or changes a field whose path starts with prefix.
+func (c Change) touches(prefix string) bool {
+	return c.isCreate() || slices.ContainsFunc(c.Fields, func(f string) bool { return strings.HasPrefix(f, prefix) })
 }
 
-// Input is a plan, with what it was made from.
+// Input is the plan to check, with the desired and actual state that it was computed from.
 type Input struct {
 	Cluster, Region string
-	// ReadOnly says that another role may carry the plan out, so that it is no problem if this one may do nothing.
+	// ReadOnly is set if another role may apply the plan. It is then not a problem if the caller has no write permissions.
 	ReadOnly bool
 	Changes  []Change
 	Want     topology.Topology
 	Have     actual.State
 }
 
-// A Finding is something that an author or operator must repair before the plan can happen.
+// A Finding is a problem that an author or operator must fix before the plan can be applied.
 type Finding = actual.Lack
 
-// Findings are all that a preflight found out.
+// Findings are the results of a preflight.
 type Findings struct {
-	// Problems are sorted by reference; a reference can have several.
+	// Problems are sorted by resource. A resource can have several.
 	Problems []Finding
-	// Warnings are sentences about what could not be asked, and what may become a problem.
+	// Warnings describe checks that could not be run, and things that may become a problem.
 	Warnings []string
 }
 
-func (f *Findings) problem(ref topology.Ref, reason condition.Condition) {
+func (f *Findings) addProblem(ref topology.Ref, reason condition.Condition) {
 	f.Problems = append(f.Problems, Finding{Ref: ref, Reason: reason})
 }
 
-func (f *Findings) warn(format string, args ...any) {
+func (f *Findings) addWarning(format string, args ...any) {
 	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
 }
 
-// A check asks AWS about one thing. Its error says that AWS could not be asked.
+// A check is one preflight check. run adds its results to f, and returns an error only if it could not query AWS. what names
+// the check in the resulting warning.
 type check struct {
 	what string
 	run  func(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error
 }
 
 var checks = []check{
-	{"zones and instance types", checkPlaces},
+	{"zones and instance types", checkZonesAndOfferings},
 	{"images", checkImages},
 	{"security groups", checkSecurityGroups},
 	{"free addresses", checkAddresses},
@@ -84,56 +85,56 @@ var checks = []check{
 	{"permissions", checkPermissions},
 }
 
-// Check asks everything side by side. It makes no call for a plan without changes. What cannot be asked
-// becomes a warning, never a problem; the error is that of ctx alone. The clients need no guard.
+// Check runs all checks concurrently. It makes no API call for a plan without changes. A check that cannot query AWS yields a
+// warning, never a problem. Check returns an error only if ctx is done. The clients need no guard against disruptive calls.
 func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
 	if len(in.Changes) == 0 {
 		return Findings{}, nil
 	}
-	var sum Findings
-	err := ask(ctx, checks, &sum, func(ctx context.Context, check check, f *Findings) error {
+	var findings Findings
+	err := checkConcurrently(ctx, checks, &findings, func(ctx context.Context, check check, f *Findings) error {
 		if err := check.run(ctx, c, in, f); err != nil {
-			f.warn("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
+			f.addWarning("%s could not be checked beforehand: %s", check.what, awsapi.Explain(err))
 		}
 		return ctx.Err()
 	})
 	if err != nil {
 		return Findings{}, fmt.Errorf("preflight: %w", ctx.Err())
 	}
-	slices.SortStableFunc(sum.Problems, func(a, b Finding) int {
+	slices.SortStableFunc(findings.Problems, func(a, b Finding) int {
 		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Reason.String(), b.Reason.String()))
 	})
-	return sum, nil
+	return findings, nil
 }
 
-// ask asks about several things side by side, and puts down what is found out in their order.
-func ask[T any](ctx context.Context, about []T, f *Findings, question func(context.Context, T, *Findings) error) error {
-	found, err := awsapi.Each(ctx, about, func(ctx context.Context, item T) (*Findings, error) {
-		var own Findings
-		return &own, question(ctx, item, &own)
+// checkConcurrently calls run for all items concurrently, and appends their findings to f in the order of the items.
+func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run func(context.Context, T, *Findings) error) error {
+	results, err := awsapi.Each(ctx, items, func(ctx context.Context, item T) (*Findings, error) {
+		var itemFindings Findings
+		return &itemFindings, run(ctx, item, &itemFindings)
 	})
-	for _, own := range found {
-		f.Problems = append(f.Problems, own.Problems...)
-		f.Warnings = append(f.Warnings, own.Warnings...)
+	for _, itemFindings := range results {
+		f.Problems = append(f.Problems, itemFindings.Problems...)
+		f.Warnings = append(f.Warnings, itemFindings.Warnings...)
 	}
 	return err
 }
 
-// changesOf lists what the plan does with resources of one kind.
-func changesOf[T topology.Resource](in Input) []typed[T] {
-	var list []typed[T]
+// changesOf returns the changes to resources of type T.
+func changesOf[T topology.Resource](in Input) []typedChange[T] {
+	var list []typedChange[T]
 	for _, c := range in.Changes {
 		want, wanted := c.Want.(T)
 		have, found := c.Have.(T)
 		if wanted || found {
-			list = append(list, typed[T]{c, want, have})
+			list = append(list, typedChange[T]{c, want, have})
 		}
 	}
 	return list
 }
 
-// typed is a change of a resource of one kind; the side that is not there is zero.
-type typed[T topology.Resource] struct {
+// A typedChange is a Change with both sides converted to the resource's type. An absent side is the zero value.
+type typedChange[T topology.Resource] struct {
 	Change
 	want, have T
 }

@@ -14,37 +14,38 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkRanges searches for what has the addresses of new ranges: what the plan removes too late, and subnets of others.
+// checkRanges checks that new CIDR ranges are free. They must overlap neither a range that the plan deletes, because deletions
+// come last, nor another existing subnet in the VPC.
 func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	for _, old := range in.Changes {
 		for _, next := range in.Changes {
-			if old.removes() && overlap(old.Have, next.Want) {
-				f.problem(next.Ref, condition.Of(condition.RangeNotFreeYet, "other", old.Ref))
+			if old.isDelete() && rangesOverlap(old.Have, next.Want) {
+				f.addProblem(next.Ref, condition.Of(condition.RangeNotFreeYet, "other", old.Ref))
 			}
 		}
 	}
-	coming := map[string][]topology.Subnet{} // by the id of the VPC
-	leaving := map[string]bool{}
+	newSubnets := map[string][]topology.Subnet{} // by VPC ID
+	deletedIDs := map[string]bool{}
 	for _, s := range changesOf[topology.Subnet](in) {
-		if vpc, there := in.Have.Bindings.ID(s.want.VPC); there && s.creates() && s.want.CIDR.IsValid() {
-			coming[vpc] = append(coming[vpc], s.want)
-		} else if s.removes() {
-			leaving[in.Have.Bindings[s.Ref]] = true
+		if vpc, vpcExists := in.Have.Bindings.ID(s.want.VPC); vpcExists && s.isCreate() && s.want.CIDR.IsValid() {
+			newSubnets[vpc] = append(newSubnets[vpc], s.want)
+		} else if s.isDelete() {
+			deletedIDs[in.Have.Bindings[s.Ref]] = true
 		}
 	}
-	for vpc, subnets := range coming {
+	for vpc, subnets := range newSubnets {
 		pages := ec2.NewDescribeSubnetsPaginator(c.EC2, &ec2.DescribeSubnetsInput{Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)}})
-		there, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
+		existing, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
 		if err != nil {
 			return err
 		}
-		judgeRanges(subnets, slices.DeleteFunc(there, func(s ec2types.Subnet) bool { return leaving[aws.ToString(s.SubnetId)] }), f)
+		checkSubnetOverlaps(subnets, slices.DeleteFunc(existing, func(s ec2types.Subnet) bool { return deletedIDs[aws.ToString(s.SubnetId)] }), f)
 	}
 	return nil
 }
 
-// overlap reports whether two subnets, or two further ranges of the VPC, share addresses.
-func overlap(a, b topology.Resource) bool {
+// rangesOverlap reports whether two subnets, or two additional CIDR ranges of the VPC, share addresses.
+func rangesOverlap(a, b topology.Resource) bool {
 	switch a := a.(type) {
 	case topology.Subnet:
 		b, _ := b.(topology.Subnet)
@@ -56,18 +57,18 @@ func overlap(a, b topology.Resource) bool {
 	return false
 }
 
-func judgeRanges(coming []topology.Subnet, there []ec2types.Subnet, f *Findings) {
-	for _, other := range there {
+func checkSubnetOverlaps(newSubnets []topology.Subnet, existing []ec2types.Subnet, f *Findings) {
+	for _, other := range existing {
 		taken, err := netip.ParsePrefix(aws.ToString(other.CidrBlock))
-		for _, s := range coming {
+		for _, s := range newSubnets {
 			if err == nil && taken.Overlaps(s.CIDR) {
-				f.problem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", nameOf(other)))
+				f.addProblem(s.Ref(), condition.Of(condition.SubnetsOverlap, "range", s.CIDR, "taken", taken, "other", formatSubnet(other)))
 			}
 		}
 	}
 }
 
-func nameOf(s ec2types.Subnet) string {
+func formatSubnet(s ec2types.Subnet) string {
 	if name := awsapi.TagOf(s.Tags, topology.TagName); name != "" {
 		return aws.ToString(s.SubnetId) + " (" + name + ")"
 	}

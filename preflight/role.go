@@ -15,7 +15,8 @@ import (
 )
 
 // CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and roll its groups,
-// whatever the plan is now. It ignores in.Changes, and resources with a lifecycle override. The error says that IAM could not be asked.
+// regardless of the current plan. It ignores in.Changes, and resources with a lifecycle override. It returns an error if IAM
+// could not be queried.
 func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
@@ -36,14 +37,14 @@ func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topolo
 // CheckObjectWrite asks IAM whether the caller may write the object at an s3:// URL. Only an explicit denial by the caller's own
 // policies is a problem, because IAM does not see what the bucket's policy allows.
 func CheckObjectWrite(ctx context.Context, c awsapi.Clients, url string) (found Findings, err error) {
-	who, err := principal(ctx, c)
-	if err != nil || who == "" {
+	callerARN, err := callerPrincipalARN(ctx, c)
+	if err != nil || callerARN == "" {
 		return found, err
 	}
 	const action = "s3:PutObject"
-	partition := strings.Split(who, ":")[1]
+	partition := strings.Split(callerARN, ":")[1]
 	out, err := c.IAM.SimulatePrincipalPolicy(ctx, &iam.SimulatePrincipalPolicyInput{
-		PolicySourceArn: aws.String(who), ActionNames: []string{action}, ResourceArns: []string{"arn:" + partition + ":s3:::" + strings.TrimPrefix(url, "s3://")},
+		PolicySourceArn: aws.String(callerARN), ActionNames: []string{action}, ResourceArns: []string{"arn:" + partition + ":s3:::" + strings.TrimPrefix(url, "s3://")},
 	})
 	if err != nil {
 		return found, err
@@ -53,9 +54,9 @@ func CheckObjectWrite(ctx context.Context, c awsapi.Clients, url string) (found 
 		switch {
 		case r.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed:
 		case r.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeExplicitDeny && !uncertain:
-			found.problem(topology.Ref{Kind: topology.KindStateStore}, condition.Of(condition.AccessDenied, "actions", action, "how", awsapi.Remedy(action)))
+			found.addProblem(topology.Ref{Kind: topology.KindStateStore}, condition.Of(condition.AccessDenied, "actions", action, "how", awsapi.Remedy(action)))
 		default:
-			found.warn("IAM's simulator does not allow %s on %s; it cannot see the bucket's policy, or the conditions of a real request", action, url)
+			found.addWarning("IAM's simulator does not allow %s on %s; it cannot see the bucket's policy, or the conditions of a real request", action, url)
 		}
 	}
 	return found, nil

@@ -14,13 +14,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkSecurityGroups verifies the security groups that templates have by their ids. AWS takes a template without
-// checking them, and then launches nothing.
+// checkSecurityGroups checks that the security groups that launch templates refer to by ID exist and are in the cluster's VPC.
+// AWS accepts a template without checking them, and then fails to launch instances.
 func checkSecurityGroups(ctx context.Context, c awsapi.Clients, in Input, f *Findings) error {
 	users := map[string]topology.Ref{}
 	for _, t := range changesOf[topology.LaunchTemplate](in) {
 		for _, group := range t.want.SecurityGroups {
-			if group.Kind == topology.KindGiven && t.has("securityGroups") {
+			if group.Kind == topology.KindGiven && t.touches("securityGroups") {
 				users[group.Name] = t.Ref
 			}
 		}
@@ -28,27 +28,27 @@ func checkSecurityGroups(ctx context.Context, c awsapi.Clients, in Input, f *Fin
 	if len(users) == 0 {
 		return nil
 	}
-	there := map[string]string{} // VPCs by group
+	vpcByGroup := map[string]string{}
 	pages := ec2.NewDescribeSecurityGroupsPaginator(c.EC2, &ec2.DescribeSecurityGroupsInput{Filters: []ec2types.Filter{{Name: aws.String("group-id"), Values: slices.Sorted(maps.Keys(users))}}})
 	groups, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	if err != nil {
 		return err
 	}
 	for _, g := range groups {
-		there[aws.ToString(g.GroupId)] = aws.ToString(g.VpcId)
+		vpcByGroup[aws.ToString(g.GroupId)] = aws.ToString(g.VpcId)
 	}
-	home := "a new VPC"
+	clusterVPC := "a new VPC"
 	for _, v := range topology.Of[topology.VPC](in.Want) {
 		if id, found := in.Have.Bindings.ID(v.Ref()); found {
-			home = id
+			clusterVPC = id
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(users)) {
-		switch vpc, found := there[id]; {
+		switch vpc, found := vpcByGroup[id]; {
 		case !found:
-			f.problem(users[id], condition.Of(condition.SecurityGroupMissing, "id", id, "region", in.Region))
-		case vpc != home:
-			f.problem(users[id], condition.Of(condition.SecurityGroupElsewhere, "id", id, "other", vpc, "vpc", home))
+			f.addProblem(users[id], condition.Of(condition.ReferenceNotFound, "kind", "security group", "id", id, "where", in.Region, "field", "the id"))
+		case vpc != clusterVPC:
+			f.addProblem(users[id], condition.Of(condition.SecurityGroupElsewhere, "id", id, "other", vpc, "vpc", clusterVPC))
 		}
 	}
 	return nil

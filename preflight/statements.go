@@ -8,40 +8,42 @@ import (
 	"strings"
 )
 
-// statement is a part of the policy that a bucket or a key has. What it leaves out, it says by the opposite: NotPrincipal
-// for all other principals, NotAction for everything else.
+// A statement is one statement in the resource policy of a bucket or key. Principal or Action is nil if the statement uses
+// NotPrincipal or NotAction instead.
 type statement struct {
 	Effect            string
 	Principal, Action any
 }
 
-// allowedBy is whom the policy of a resource lets do something, whatever the conditions: accounts, roles, services, or "*".
-func allowedBy(policy, action string) ([]string, error) {
+// allowedPrincipals returns the principals that a resource policy allows to perform the action: accounts, roles, services, or
+// "*". It ignores conditions.
+func allowedPrincipals(policy, action string) ([]string, error) {
 	var document struct{ Statement json.RawMessage }
 	if err := json.Unmarshal([]byte(policy), &document); err != nil {
 		return nil, fmt.Errorf("read the policy: %w", err)
 	}
 	var statements []statement
 	if json.Unmarshal(document.Statement, &statements) != nil {
-		statements = make([]statement, 1) // IAM takes one without brackets
+		statements = make([]statement, 1) // IAM also accepts a single statement that is not in a list
 		if err := json.Unmarshal(document.Statement, &statements[0]); err != nil {
 			return nil, fmt.Errorf("read the policy: %w", err)
 		}
 	}
-	var who []string
+	var principals []string
 	for _, s := range statements {
-		if s.Effect == "Allow" && slices.ContainsFunc(texts(s.Action), func(pattern string) bool {
+		if s.Effect == "Allow" && slices.ContainsFunc(flattenStrings(s.Action), func(pattern string) bool {
 			covers, err := path.Match(strings.ToLower(pattern), strings.ToLower(action))
 			return covers && err == nil
 		}) {
-			who = append(who, texts(s.Principal)...)
+			principals = append(principals, flattenStrings(s.Principal)...)
 		}
 	}
-	return who, nil
+	return principals, nil
 }
 
-// texts are all that a policy says in one place, where it may say one thing, several, or several by what they are.
-func texts(v any) []string {
+// flattenStrings returns all strings in a policy element, which can be a string, a list or a map. An absent element yields "*",
+// because the NotPrincipal or NotAction in its place may match anything.
+func flattenStrings(v any) []string {
 	var all []string
 	switch v := v.(type) {
 	case nil:
@@ -50,11 +52,11 @@ func texts(v any) []string {
 		return []string{v}
 	case []any:
 		for _, item := range v {
-			all = append(all, texts(item)...)
+			all = append(all, flattenStrings(item)...)
 		}
 	case map[string]any:
 		for _, item := range v {
-			all = append(all, texts(item)...)
+			all = append(all, flattenStrings(item)...)
 		}
 	}
 	return all

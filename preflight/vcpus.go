@@ -15,12 +15,12 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// A class is instance types whose vCPUs AWS limits together (Amazon EC2 User Guide, "Amazon EC2 instance
-// type quotas"), on demand and as spot instances each.
-type class struct{ families, onDemand, spot string }
+// An instanceClass is a set of instance families that share a vCPU quota (Amazon EC2 User Guide, "Amazon EC2 instance type
+// quotas"). onDemand and spot are the codes of its two quotas.
+type instanceClass struct{ families, onDemand, spot string }
 
-// classes are told by the letters before a family's generation.
-var classes = []class{
+// instanceClasses identifies each family by the letters before the generation number, such as "m" for m5.large.
+var instanceClasses = []instanceClass{
 	{"a c d h i im is m r t z", "L-1216C47A", "L-34B43A08"},
 	{"f", "L-74FC7D96", "L-88CF9481"},
 	{"g gr vt", "L-DB2E81BA", "L-3819A6DF"},
@@ -29,53 +29,54 @@ var classes = []class{
 	{"x", "L-7295265B", "L-E3A00192"},
 }
 
-// bucket is what counts against one quota of vCPUs.
-type bucket struct {
-	class
+// A vcpuPool is the instances that count against one vCPU quota: either the on-demand or the spot instances of a class.
+type vcpuPool struct {
+	instanceClass
 	isSpot bool
 }
 
-func (b bucket) quota() quota {
-	if b.isSpot {
-		return quota{"ec2", b.spot, "vCPUs of spot instances of the families " + b.families}
+func (pool vcpuPool) quota() quota {
+	if pool.isSpot {
+		return quota{"ec2", pool.spot, "vCPUs of spot instances of the families " + pool.families}
 	}
-	return quota{"ec2", b.onDemand, "vCPUs of on-demand instances of the families " + b.families}
+	return quota{"ec2", pool.onDemand, "vCPUs of on-demand instances of the families " + pool.families}
 }
 
-// bucketOf tells against what an instance counts. Types in no class have quotas of their own that are not
-// checked.
-func bucketOf(name string, spot bool) (b bucket, vcpus int, ok bool) {
+// findVCPUPool returns the pool of an instance type, and the type's number of vCPUs. ok is false for an unknown type, and for a
+// type in none of the instanceClasses. Those have their own quotas, which are not checked.
+func findVCPUPool(name string, spot bool) (pool vcpuPool, vcpus int, ok bool) {
 	t, known := instancetype.Find(name)
 	letters := name[:max(0, strings.IndexAny(name, "0123456789-"))]
-	i := slices.IndexFunc(classes, func(c class) bool { return slices.Contains(strings.Fields(c.families), letters) })
+	i := slices.IndexFunc(instanceClasses, func(c instanceClass) bool { return slices.Contains(strings.Fields(c.families), letters) })
 	if i < 0 {
-		return bucket{}, 0, false
+		return vcpuPool{}, 0, false
 	}
-	return bucket{classes[i], spot}, t.VCPUs, known
+	return vcpuPool{instanceClasses[i], spot}, t.VCPUs, known
 }
 
-// computeDemands count the vCPUs of the instances to come. They share one check of the instances that run.
-func computeDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
+// vcpuDemands returns the vCPUs that the plan's additional instances need, for each quota. The demands share a single query of
+// the running instances.
+func vcpuDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 	demands := map[string]*demand{}
-	used := sync.OnceValues(func() (map[bucket]int, error) { return usedVCPUs(ctx, c.EC2) })
-	for _, a := range arrivals(in) {
-		onDemand, spot := shares(a)
+	used := sync.OnceValues(func() (map[vcpuPool]int, error) { return countVCPUs(ctx, c.EC2) })
+	for _, up := range findScaleUps(in) {
+		onDemand, spot := splitOnDemandAndSpot(up)
 		for _, share := range []struct {
 			count  int
 			isSpot bool
 		}{{onDemand, false}, {spot, true}} {
-			b, vcpus, ok := smallest(typesOf(a.group, a.template), share.isSpot)
+			pool, vcpus, ok := smallestInstanceType(instanceTypesOf(up.group, up.template), share.isSpot)
 			if !ok || share.count == 0 {
 				continue
 			}
-			q := b.quota()
+			q := pool.quota()
 			if demands[q.code] == nil {
 				demands[q.code] = &demand{quota: q, used: func() (int, error) {
 					all, err := used()
-					return all[b], err
+					return all[pool], err
 				}}
 			}
-			demands[q.code].add(a.group.Ref(), share.count*vcpus)
+			demands[q.code].add(up.group.Ref(), share.count*vcpus)
 		}
 	}
 	var list []demand
@@ -85,38 +86,39 @@ func computeDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 	return list
 }
 
-// shares splits the instances to come as the group's policy does.
-func shares(a arrival) (onDemand, spot int) {
-	if a.group.Mixed.IsZero() && a.template.Spot.MaxPrice != "" {
-		return 0, a.count
+// splitOnDemandAndSpot divides the new instances into on-demand and spot, as the group's template and mixed instances policy
+// would.
+func splitOnDemandAndSpot(up scaleUp) (onDemand, spot int) {
+	if up.group.Mixed.IsZero() && up.template.Spot.MaxPrice != "" {
+		return 0, up.count
 	}
-	onDemand = a.group.Mixed.OnDemand(a.count)
-	return onDemand, a.count - onDemand
+	onDemand = up.group.Mixed.OnDemand(up.count)
+	return onDemand, up.count - onDemand
 }
 
-// smallest is the type that takes the fewest vCPUs, so that no plan is refused for what AWS might not
-// choose.
-func smallest(types []string, spot bool) (b bucket, vcpus int, ok bool) {
+// smallestInstanceType returns the pool and vCPUs of the type with the fewest vCPUs, so that no plan is refused because of a
+// type that AWS might not choose.
+func smallestInstanceType(types []string, spot bool) (pool vcpuPool, vcpus int, ok bool) {
 	for _, name := range types {
-		if candidate, n, known := bucketOf(name, spot); known && (!ok || n < vcpus) {
-			b = candidate
+		if candidate, n, known := findVCPUPool(name, spot); known && (!ok || n < vcpus) {
+			pool = candidate
 			vcpus = n
 			ok = true
 		}
 	}
-	return b, vcpus, ok
+	return pool, vcpus, ok
 }
 
-// usedVCPUs counts what runs in the region, ours or not.
-func usedVCPUs(ctx context.Context, api *ec2.Client) (map[bucket]int, error) {
+// countVCPUs counts the vCPUs of all pending and running instances in the region by pool, including those of other clusters.
+func countVCPUs(ctx context.Context, api *ec2.Client) (map[vcpuPool]int, error) {
 	instances, err := awsapi.Instances(ctx, api, &ec2.DescribeInstancesInput{
 		MaxResults: aws.Int32(1000),
 		Filters:    []ec2types.Filter{awsapi.Filter("instance-state-name", "pending", "running")},
 	})
-	used := map[bucket]int{}
+	used := map[vcpuPool]int{}
 	for _, i := range instances {
-		if b, vcpus, ok := bucketOf(string(i.InstanceType), i.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot); ok {
-			used[b] += vcpus
+		if pool, vcpus, ok := findVCPUPool(string(i.InstanceType), i.InstanceLifecycle == ec2types.InstanceLifecycleTypeSpot); ok {
+			used[pool] += vcpus
 		}
 	}
 	return used, err

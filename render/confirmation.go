@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// textRequests prints the line to paste for each request that is not confirmed.
-func textRequests(b *strings.Builder, requests []confirm.Request) {
+// writeConfirmations writes the state of each confirmation request. For an unconfirmed one, it writes the annotation to paste.
+func writeConfirmations(b *strings.Builder, requests []confirm.Request) {
 	for _, r := range requests {
 		if r.Confirmed {
 			fmt.Fprintf(b, "Confirmed by %s: %s.\n", r.ID, r.Effect)
@@ -21,7 +21,7 @@ func textRequests(b *strings.Builder, requests []confirm.Request) {
 	}
 }
 
-// listOpenRequests has a sentence for each request that is not confirmed.
+// listOpenRequests returns one sentence for each unconfirmed request, which says how to confirm it.
 func (p Plan) listOpenRequests() (sentences []string) {
 	for _, r := range p.Confirmations {
 		if !r.Confirmed {
@@ -33,15 +33,16 @@ func (p Plan) listOpenRequests() (sentences []string) {
 
 const (
 	driftHeading = "Drift (changed outside Git, and not corrected)"
-	// driftWithoutID is for a cluster whose record was lost.
+	// driftWithoutID is shown if drift cannot be confirmed yet, because Quorate's record of the cluster was lost.
 	driftWithoutID = "There is no record to tie a confirmation to yet. The next reconcile, or quorate apply, prints the ID."
 )
 
+// lacksDriftID reports whether there is drift, but no confirmation request with which to correct it.
 func (p Plan) lacksDriftID() bool {
 	return len(p.Drift) > 0 && !slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.CorrectDrift })
 }
 
-// listDrift has a sentence for each field that has drifted.
+// listDrift returns one sentence for each drifted field, and for each missing or extra resource.
 func (p Plan) listDrift() (sentences []string) {
 	for _, c := range p.Drift {
 		switch c.Effect {
@@ -51,7 +52,7 @@ func (p Plan) listDrift() (sentences []string) {
 			sentences = append(sentences, c.Ref.String()+" is not in the manifests")
 		default:
 			for _, f := range c.Fields {
-				have, want := shown(f.Have, f.Want)
+				have, want := truncateValues(f.Have, f.Want)
 				sentences = append(sentences, fmt.Sprintf("%s %s: is %s, and the manifests say %s", c.Ref, printable.Line(f.Path), have, want))
 			}
 		}
@@ -59,7 +60,7 @@ func (p Plan) listDrift() (sentences []string) {
 	return sentences
 }
 
-func textDrift(b *strings.Builder, p Plan) {
+func writeDrift(b *strings.Builder, p Plan) {
 	if len(p.Drift) > 0 {
 		b.WriteString("  " + driftHeading + ":\n")
 	}

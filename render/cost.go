@@ -11,17 +11,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// costLine is the one sentence of what the plan does to the bill; empty if it was not priced.
+// costLine returns one sentence about the plan's effect on the monthly cost, or "" if the plan was not priced.
 func (p Plan) costLine() string {
 	c := p.Cost
 	if c.IsZero() {
 		return ""
 	}
-	if (len(c.Now) == 0 || nothingKnown(c.Now)) && nothingKnown(c.After) {
+	if (len(c.Now) == 0 || allPricesUnknown(c.Now)) && allPricesUnknown(c.After) {
 		return "Cost a month: unknown; " + c.Priced
 	}
-	text := "Cost a month: " + step(c)
-	if least, most := money(c.Currency, c.Least.Total()), money(c.Currency, c.Most.Total()); least != most {
+	text := "Cost a month: " + formatTotals(c)
+	least := formatMoney(c.Currency, c.Least.Total())
+	most := formatMoney(c.Currency, c.Most.Total())
+	if least != most {
 		text += fmt.Sprintf(", from %s to %s as groups scale", least, most)
 	}
 	if n := max(len(c.Now.Unknown()), len(c.After.Unknown()), len(c.Most.Unknown())); n > 0 {
@@ -30,112 +32,118 @@ func (p Plan) costLine() string {
 	return text + "; " + c.Priced
 }
 
-func nothingKnown(b prices.Bill) bool { return len(b) == len(b.Unknown()) && len(b) > 0 }
+func allPricesUnknown(b prices.Bill) bool { return len(b) == len(b.Unknown()) && len(b) > 0 }
 
-// CostChange is what the plan adds to the bill of a month, as "+$12.30"; empty if it was not priced.
+// CostChange returns the change in monthly cost, such as "+$12.30", or "unknown" or "unchanged". It returns "" if the plan was
+// not priced.
 func (p Plan) CostChange() string {
 	c := p.Cost
-	switch change := c.After.Total() - c.Now.Total(); {
+	change := c.After.Total() - c.Now.Total()
+	switch {
 	case c.IsZero():
 		return ""
-	case nothingKnown(c.After) || nothingKnown(c.Now):
+	case allPricesUnknown(c.After) || allPricesUnknown(c.Now):
 		return "unknown"
-	case cents(change) == 0 && !unpricedChange(c):
+	case roundToCents(change) == 0 && !hasUnpricedChange(c):
 		return "unchanged"
 	}
-	return difference(c)
+	return formatCostChange(c)
 }
 
-// KnownCostChange is what the plan adds to the bill of a month, as "+$12.30". It is empty if that is nothing or unknown, and for
-// a saving that only appears because something new has no price.
+// KnownCostChange returns the change in monthly cost, such as "+$12.30". It returns "" if the change is zero or unknown, and
+// for an apparent saving when a new item has no price.
 func (p Plan) KnownCostChange() string {
 	c := p.Cost
-	change := cents(c.After.Total() - c.Now.Total())
+	change := roundToCents(c.After.Total() - c.Now.Total())
 	addsUnpriced := slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && r.Now == nil })
-	if change == 0 || nothingKnown(c.After) || nothingKnown(c.Now) || change < 0 && addsUnpriced {
+	isUnknown := allPricesUnknown(c.After) || allPricesUnknown(c.Now)
+	isDoubtfulSaving := change < 0 && addsUnpriced
+	if change == 0 || isUnknown || isDoubtfulSaving {
 		return ""
 	}
-	return signedMoney(c)
+	return formatSignedChange(c)
 }
 
-// unpricedChange reports that the plan adds, changes or removes something whose price is unknown.
-func unpricedChange(c prices.Comparison) bool {
+// hasUnpricedChange reports whether the plan adds, changes or removes an item whose price is unknown.
+func hasUnpricedChange(c prices.Comparison) bool {
 	return slices.ContainsFunc(c.Rows(), func(r prices.Row) bool { return !r.Known() && (r.Now == nil || r.After == nil) })
 }
 
-// step is the way from one total to the other.
-func step(c prices.Comparison) string {
-	now := money(c.Currency, c.Now.Total())
-	after := money(c.Currency, c.After.Total())
-	if now == after && !unpricedChange(c) {
+// formatTotals formats the monthly totals before and after the plan, such as "$10.00 → $12.00 (+$2.00)".
+func formatTotals(c prices.Comparison) string {
+	now := formatMoney(c.Currency, c.Now.Total())
+	after := formatMoney(c.Currency, c.After.Total())
+	if now == after && !hasUnpricedChange(c) {
 		return now + ", unchanged"
 	}
-	return fmt.Sprintf("%s → %s (%s)", now, after, difference(c))
+	return fmt.Sprintf("%s → %s (%s)", now, after, formatCostChange(c))
 }
 
-func difference(c prices.Comparison) string {
-	if unpricedChange(c) {
-		return signedMoney(c) + " of what is known"
+func formatCostChange(c prices.Comparison) string {
+	if hasUnpricedChange(c) {
+		return formatSignedChange(c) + " of what is known"
 	}
-	return signedMoney(c)
+	return formatSignedChange(c)
 }
 
-func signedMoney(c prices.Comparison) string {
-	change := money(c.Currency, c.After.Total()-c.Now.Total())
+func formatSignedChange(c prices.Comparison) string {
+	change := formatMoney(c.Currency, c.After.Total()-c.Now.Total())
 	if c.After.Total() >= c.Now.Total() {
 		return "+" + change
 	}
 	return change
 }
 
-// signsOf are the symbols of the currencies that AWS bills in.
-var signsOf = map[string]string{"USD": "$", "CNY": "CN¥"}
+// currencySymbols has the symbols of the currencies that AWS bills in.
+var currencySymbols = map[string]string{"USD": "$", "CNY": "CN¥"}
 
-// money is an amount to the cent.
-func money(currency string, value float64) string {
+// formatMoney formats an amount with its currency symbol and two decimals.
+func formatMoney(currency string, value float64) string {
 	sign := ""
 	if value < 0 {
 		sign = "-"
 		value = -value
 	}
-	return fmt.Sprintf("%s%s%.2f", sign, signsOf[currency], value)
+	return fmt.Sprintf("%s%s%.2f", sign, currencySymbols[currency], value)
 }
 
-// side is one line of a bill as text, such as "$210.24".
-func side(c prices.Comparison, l *prices.Line) string {
+// formatPrice formats the monthly price of a bill line, such as "$210.24". It returns a dash for a nil line.
+func formatPrice(c prices.Comparison, l *prices.Line) string {
 	switch {
 	case l == nil:
 		return "–"
 	case !l.Known():
 		return "unknown"
 	}
-	return money(c.Currency, l.Monthly)
+	return formatMoney(c.Currency, l.Monthly)
 }
 
-func owner(ref topology.Ref) string {
+func formatCostOwner(ref topology.Ref) string {
 	if ref.IsZero() {
 		return "the cluster"
 	}
 	return ref.String()
 }
 
-// textCost writes the bill's lines beneath its sentence.
-func textCost(b *strings.Builder, c prices.Comparison) {
+// writeCostLines writes the itemized bill, with each item's price before and after the plan.
+func writeCostLines(b *strings.Builder, c prices.Comparison) {
 	for _, r := range c.Rows() {
 		note := ""
 		if r.Note != "" {
 			note = " (" + r.Note + ")"
 		}
-		fmt.Fprintf(b, "  %12s → %-12s %s: %s%s\n", side(c, r.Now), side(c, r.After), owner(r.Ref), r.What, note)
+		fmt.Fprintf(b, "  %12s → %-12s %s: %s%s\n", formatPrice(c, r.Now), formatPrice(c, r.After), formatCostOwner(r.Ref), r.What, note)
 	}
 }
 
-// markdownCost lists the known prices that change.
+// markdownCost returns a table of the known prices that change, or "" if there are none.
 func markdownCost(p Plan) string {
 	b := &strings.Builder{}
 	for _, r := range p.Cost.Rows() {
-		if now, after := side(p.Cost, r.Now), side(p.Cost, r.After); r.Known() && now != after {
-			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", Prose(now), Prose(after), Code(owner(r.Ref)), Prose(r.What))
+		now := formatPrice(p.Cost, r.Now)
+		after := formatPrice(p.Cost, r.After)
+		if r.Known() && now != after {
+			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", Prose(now), Prose(after), Code(formatCostOwner(r.Ref)), Prose(r.What))
 		}
 	}
 	if b.Len() == 0 {
@@ -148,7 +156,7 @@ type jsonCost struct {
 	Region   string `json:"region"`
 	Currency string `json:"currency"`
 	Prices   string `json:"prices"`
-	// Totals are of what is known, in a month.
+	// The totals are monthly, and include only known prices.
 	Now   jsonTotal   `json:"now"`
 	After jsonTotal   `json:"after"`
 	Least jsonTotal   `json:"least"`
@@ -161,7 +169,7 @@ type jsonTotal struct {
 	Unknown int     `json:"unknown,omitempty"`
 }
 
-// jsonPrice has null for a price that is unknown, or for a side that does not have it.
+// jsonPrice is one line of the bill. Now or After is null if the price is unknown, or if the item does not exist on that side.
 type jsonPrice struct {
 	Ref   topology.Ref `json:"ref,omitzero"`
 	What  string       `json:"what"`
@@ -179,19 +187,18 @@ func costJSON(c prices.Comparison) *jsonCost {
 		Now: totalJSON(c.Now), After: totalJSON(c.After), Least: totalJSON(c.Least), Most: totalJSON(c.Most),
 	}
 	for _, r := range c.Rows() {
-		out.Lines = append(out.Lines, jsonPrice{r.Ref, r.What, known(r.Now), known(r.After), r.Note})
+		out.Lines = append(out.Lines, jsonPrice{r.Ref, r.What, knownPrice(r.Now), knownPrice(r.After), r.Note})
 	}
 	return out
 }
 
-// cents rounds an amount as it is shown.
-func cents(value float64) float64 { return math.Round(value*100) / 100 }
+func roundToCents(value float64) float64 { return math.Round(value*100) / 100 }
 
-func totalJSON(b prices.Bill) jsonTotal { return jsonTotal{cents(b.Total()), len(b.Unknown())} }
+func totalJSON(b prices.Bill) jsonTotal { return jsonTotal{roundToCents(b.Total()), len(b.Unknown())} }
 
-func known(l *prices.Line) *float64 {
+func knownPrice(l *prices.Line) *float64 {
 	if l == nil || !l.Known() {
 		return nil
 	}
-	return new(cents(l.Monthly))
+	return new(roundToCents(l.Monthly))
 }

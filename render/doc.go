@@ -1,6 +1,6 @@
-// Package render answers: how do users and programs read a plan?
+// Package render formats plans for users and programs.
 //
-// A [Plan] has the changes in the order in which they will happen, each with the reason for its place. [JSON] is for
-// programs, [Text] for a terminal, and [Markdown] for a pull request. Each begins with the same [Summary], and prints no value that
-// diff has not formatted for display.
+// A [Plan] lists the changes in the order in which they will be applied, each with the reason for its position. Use [JSON] for
+// programs, [Text] for a terminal, and [Markdown] for a pull request. All three start with the same [Summary], and print only
+// values that package diff has formatted for display.
 package render

@@ -10,16 +10,16 @@ import (
 
 // FirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied.
 type FirstPlan struct {
-	// Terraform says that the cluster looks like one made with kops update cluster --target terraform.
+	// Terraform is set if the cluster appears to have been created with kops update cluster --target terraform.
 	Terraform bool `json:"terraform"`
-	// Causes say why each resource differs. JSON has them with the changes.
+	// Causes explains why each resource differs. The JSON output has each cause next to its change instead.
 	Causes map[topology.Ref]string `json:"-"`
-	// Disruptive are the changes that remove, replace or overwrite something.
+	// Disruptive lists the resources whose changes remove, replace or overwrite something.
 	Disruptive []topology.Ref `json:"disruptive,omitempty"`
 }
 
-// cause is empty for any other plan.
-func (f *FirstPlan) cause(ref topology.Ref) string {
+// describeCause returns the line that explains why a resource differs. It returns "" if f is nil or has no cause for ref.
+func (f *FirstPlan) describeCause(ref topology.Ref) string {
 	switch {
 	case f == nil || f.Causes[ref] == "":
 		return ""
@@ -29,7 +29,7 @@ func (f *FirstPlan) cause(ref topology.Ref) string {
 	return "cause: " + f.Causes[ref]
 }
 
-// firstPlanText is what is said below the plan; it may be empty.
+// firstPlanText returns the advice that is printed below the first plan of an adopted cluster. It returns nil for other plans.
 func (p Plan) firstPlanText() (sentences []string) {
 	f := p.FirstPlan
 	if f == nil {
@@ -40,7 +40,7 @@ func (p Plan) firstPlanText() (sentences []string) {
 	}
 	const intro = "Quorate has never applied this cluster, and this first plan "
 	switch {
-	case len(p.Lines) == 0 || p.counts()[diff.Forbid] > 0:
+	case len(p.Lines) == 0 || p.countByEffect()[diff.Forbid] > 0:
 		return sentences
 	case len(f.Disruptive) == 0:
 		return append(sentences, intro+"only adds, so it needs no confirmation.")

@@ -14,17 +14,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// These keep a headline to about two lines of a pull request.
+// These limits keep a headline to about two lines in a pull request comment.
 const (
 	maxPhrases     = 3
 	maxGroupNames  = 2
 	maxValueLength = 60
 )
 
-// addonsFile is where kops stores the Kubernetes objects among the manifests.
+// addonsFile is the state store file in which kops keeps the Kubernetes objects that are among the manifests.
 var addonsFile = topology.StoreFile{Path: "clusteraddons/default"}.Ref()
 
-// Headline names the change in the terms of the manifests, such as "upgrade Kubernetes 1.34.8 → 1.35.5". It is one printable line.
+// Headline describes the change in terms of the manifests, such as "upgrade Kubernetes 1.34.8 → 1.35.5". The result is a single
+// printable line.
 func (p Plan) Headline() string {
 	switch {
 	case len(p.Lines) == 0 && len(p.Security) > 0:
@@ -56,45 +57,52 @@ func (p Plan) anyChange(matches func(diff.Change) bool) bool {
 	return slices.ContainsFunc(p.Lines, func(l Line) bool { return matches(l.Change) })
 }
 
-// groupsOf returns zero values where the change is of no group, or has no such side.
-func groupsOf(c diff.Change) (want, have topology.AutoScalingGroup) {
+// groupSides returns the desired and the actual Auto Scaling group of a change. A side is zero if it is absent or is not a
+// group.
+func groupSides(c diff.Change) (want, have topology.AutoScalingGroup) {
 	want, _ = c.Want.(topology.AutoScalingGroup)
 	have, _ = c.Have.(topology.AutoScalingGroup)
 	return want, have
 }
 
-// groupName is the name of the InstanceGroup.
+// groupName returns the name of the kops InstanceGroup, or the AWS name if the group has no tag with it.
 func groupName(g topology.AutoScalingGroup) string { return cmp.Or(g.Tags[topology.TagGroup], g.Name) }
 
 func startsControlPlane(c diff.Change) bool {
-	want, have := groupsOf(c)
+	want, have := groupSides(c)
 	return have.Role == topology.ControlPlane && have.Max == 0 && want.Max > 0
 }
 
-// createsCluster is false if a control-plane node is added: that changes the tags of the existing etcd volumes.
+// createsCluster reports whether the plan creates etcd volumes and control-plane groups, and changes no existing ones. Adding a
+// control-plane node does not count, because that changes the tags of the existing etcd volumes.
 func (p Plan) createsCluster() bool {
-	return !p.anyChange(func(c diff.Change) bool { return diff.CarriesMember(c.Have) }) && p.anyChange(func(c diff.Change) bool {
-		return c.Effect == diff.Create && c.Ref.Kind == topology.KindVolume && diff.CarriesMember(c.Want)
-	}) && p.anyChange(func(c diff.Change) bool {
-		return c.Effect == diff.Create && c.Ref.Kind == topology.KindAutoScalingGroup && diff.CarriesMember(c.Want)
-	})
+	if p.anyChange(func(c diff.Change) bool { return diff.CarriesMember(c.Have) }) {
+		return false
+	}
+	createsMemberResource := func(kind topology.Kind) bool {
+		return p.anyChange(func(c diff.Change) bool {
+			return c.Effect == diff.Create && c.Ref.Kind == kind && diff.CarriesMember(c.Want)
+		})
+	}
+	return createsMemberResource(topology.KindVolume) && createsMemberResource(topology.KindAutoScalingGroup)
 }
 
+// describeNewCluster returns the end of the headline for a new cluster, such as " with 3 control-plane nodes and 2–5 workers".
 func (p Plan) describeNewCluster() string {
 	var version string
-	var controlPlane, least, most int
+	var controlPlane, minWorkers, maxWorkers int
 	for _, l := range p.Lines {
-		if want, _ := groupsOf(l.Change); want.Role == topology.ControlPlane {
+		if want, _ := groupSides(l.Change); want.Role == topology.ControlPlane {
 			version = cmp.Or(want.KubernetesVersion, version)
-			controlPlane = controlPlane + want.Min
+			controlPlane += want.Min
 		} else if want.Role == topology.Worker {
-			least = least + want.Min
-			most = most + want.Max
+			minWorkers += want.Min
+			maxWorkers += want.Max
 		}
 	}
-	workers := printable.Count(most, "worker")
-	if least != most {
-		workers = fmt.Sprintf("%d–%d workers", least, most)
+	workers := printable.Count(maxWorkers, "worker")
+	if minWorkers != maxWorkers {
+		workers = fmt.Sprintf("%d–%d workers", minWorkers, maxWorkers)
 	}
 	text := " with " + printable.Count(controlPlane, "control-plane node") + " and " + workers
 	if version != "" {
@@ -113,15 +121,17 @@ func (p Plan) changedSettings() (all []diff.Setting) {
 
 const kubernetesSetting = "spec.kubernetesVersion"
 
+// versionPhrases returns the headline phrases for a change of the Kubernetes version and of the kops version.
 func (p Plan) versionPhrases() (phrases []string) {
 	var from, to string
 	for _, l := range p.Lines {
 		c := l.Change
-		if c.Ref.Kind == topology.KindStoreFile && c.Ref.Name == topology.KopsVersionFile && c.Have != nil && c.Want != nil {
+		isKopsVersionFile := c.Ref.Kind == topology.KindStoreFile && c.Ref.Name == topology.KopsVersionFile
+		if isKopsVersionFile && c.Have != nil && c.Want != nil {
 			phrases = versionPhrase("kops", c.Have.(topology.StoreFile).Content, c.Want.(topology.StoreFile).Content)
 		}
 		// In the middle of an upgrade, only the nodes still have the old version.
-		want, have := groupsOf(c)
+		want, have := groupSides(c)
 		versions := []string{have.KubernetesVersion}
 		for _, m := range c.Old {
 			versions = append(versions, m.KubernetesVersion)
@@ -155,18 +165,19 @@ func versionPhrase(what, from, to string) []string {
 	if semver.Compare("v"+to, "v"+from) < 0 {
 		verb = "downgrade"
 	}
-	return []string{fmt.Sprintf("%s %s %s → %s", verb, what, shorten(from), shorten(to))}
+	return []string{fmt.Sprintf("%s %s %s → %s", verb, what, shortenValue(from), shortenValue(to))}
 }
 
-func shorten(value string) string { return printable.Shorten(value, maxValueLength) }
+func shortenValue(value string) string { return printable.Shorten(value, maxValueLength) }
 
-// A phraseList joins the groups that get the same change into one phrase. A format has a NUL in the place of the groups.
+// A phraseList merges the groups that get the same change into one phrase. In each format, a NUL byte is the placeholder for
+// the group names.
 type phraseList struct {
 	formats []string
 	groups  map[string][]string
 }
 
-// add takes the text before and after the names of the groups. For the Cluster, the group is empty.
+// add records a phrase for one group. before and after are the text around the group's name. For the Cluster, group is empty.
 func (l *phraseList) add(before, group, after string) {
 	format := before + "\x00" + after
 	if l.groups == nil {
@@ -178,14 +189,15 @@ func (l *phraseList) add(before, group, after string) {
 	l.groups[format] = append(l.groups[format], group)
 }
 
+// phrases returns the merged phrases in the order in which they were first added.
 func (l *phraseList) phrases() (all []string) {
 	for _, format := range l.formats {
-		all = append(all, strings.Replace(format, "\x00", nameGroups(l.groups[format]), 1))
+		all = append(all, strings.Replace(format, "\x00", formatGroupNames(l.groups[format]), 1))
 	}
 	return all
 }
 
-func nameGroups(names []string) string {
+func formatGroupNames(names []string) string {
 	switch {
 	case names[0] == "":
 		return ""
@@ -197,37 +209,37 @@ func nameGroups(names []string) string {
 	return "groups " + strings.Join(names, " and ")
 }
 
-// groupPhrases are about groups that are added, deleted or resized.
+// groupPhrases returns the headline phrases for groups that are added, deleted or resized.
 func (p Plan) groupPhrases() []string {
 	var list phraseList
 	machineTypes := map[string]string{}
 	for _, s := range p.changedSettings() {
 		if s.Path == "spec.machineType" {
-			machineTypes[s.Group] = " × " + shorten(s.Want)
+			machineTypes[s.Group] = " × " + shortenValue(s.Want)
 		}
 	}
 	for _, l := range p.Lines {
-		switch want, have := groupsOf(l.Change); {
+		switch want, have := groupSides(l.Change); {
 		case l.Change.Ref.Kind != topology.KindAutoScalingGroup:
 		case l.Change.Want != nil && l.Change.Have == nil:
-			list.add("add ", groupName(want), " ("+sizeText(want)+machineTypes[groupName(want)]+")")
+			list.add("add ", groupName(want), " ("+formatGroupSize(want)+machineTypes[groupName(want)]+")")
 		case l.Change.Want == nil && l.Change.Have != nil:
 			list.add("delete ", groupName(have), "")
 		case l.Change.Has("min") || l.Change.Has("max"):
-			list.add("resize ", groupName(want), " from "+sizeText(have)+" to "+sizeText(want)+" nodes")
+			list.add("resize ", groupName(want), " from "+formatGroupSize(have)+" to "+formatGroupSize(want)+" nodes")
 		}
 	}
 	return list.phrases()
 }
 
-func sizeText(g topology.AutoScalingGroup) string {
+func formatGroupSize(g topology.AutoScalingGroup) string {
 	if g.Min == g.Max {
 		return fmt.Sprint(g.Min)
 	}
 	return fmt.Sprintf("%d–%d", g.Min, g.Max)
 }
 
-// settingPhrases are about the fields that no other phrase covers.
+// settingPhrases returns the headline phrases for the changed manifest fields that no other phrase covers.
 func (p Plan) settingPhrases() []string {
 	var list phraseList
 	for _, l := range p.Lines {
@@ -248,9 +260,9 @@ func (p Plan) settingPhrases() []string {
 			case s.Want == "":
 				list.add("remove "+field+of, s.Group, "")
 			case s.Have == "":
-				list.add("set "+field+of, s.Group, " to "+shorten(s.Want))
+				list.add("set "+field+of, s.Group, " to "+shortenValue(s.Want))
 			default:
-				list.add("change "+field+of, s.Group, " from "+shorten(s.Have)+" to "+shorten(s.Want))
+				list.add("change "+field+of, s.Group, " from "+shortenValue(s.Have)+" to "+shortenValue(s.Want))
 			}
 		}
 	}
@@ -265,20 +277,25 @@ func trimSharedWords(a, b string) (string, string) {
 	return a, b
 }
 
-var verbs = map[diff.Effect]string{
+var effectVerbs = map[diff.Effect]string{
 	diff.Create: "create", diff.InPlace: "update", diff.Replace: "replace", diff.Delete: "delete", diff.Retire: "delete",
 }
 
-// resourcePhrases describe a plan that edits no field of the manifests: one for annotations, addons or drift.
+// resourcePhrases returns headline phrases that name AWS resources. They are for a plan that edits no manifest field, such as
+// one caused by annotations, addons or drift.
 func (p Plan) resourcePhrases() []string {
 	var rolls phraseList
 	var order []string
 	names := map[string][]string{}
 	for _, l := range p.Lines {
 		c := l.Change
-		if want, _ := groupsOf(c); c.Effect == diff.Roll {
+		switch c.Effect {
+		case diff.Roll:
+			want, _ := groupSides(c)
 			rolls.add("replace the nodes of ", groupName(want), "")
-		} else if key := verbs[c.Effect] + " " + string(c.Ref.Kind); c.Effect != diff.Forbid {
+		case diff.Forbid:
+		default:
+			key := effectVerbs[c.Effect] + " " + string(c.Ref.Kind)
 			if names[key] == nil {
 				order = append(order, key)
 			}
@@ -287,10 +304,11 @@ func (p Plan) resourcePhrases() []string {
 	}
 	phrases := rolls.phrases()
 	for _, key := range order {
-		if verb, kind, _ := strings.Cut(key, " "); len(names[key]) > 1 {
+		verb, kind, _ := strings.Cut(key, " ")
+		if len(names[key]) > 1 {
 			phrases = append(phrases, fmt.Sprintf("%s %d × %s", verb, len(names[key]), kind))
 		} else {
-			phrases = append(phrases, key+" "+shorten(names[key][0]))
+			phrases = append(phrases, key+" "+shortenValue(names[key][0]))
 		}
 	}
 	return phrases

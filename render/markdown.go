@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Markdown writes plans for a pull request: a [Summary] for each change, which clusters may share, and then the [Details] of each plan.
+// Markdown writes plans for a pull request. It writes one [Summary] for each set of clusters with the same headline, followed
+// by the [Details] of each plan.
 func Markdown(w io.Writer, plans ...Plan) error {
 	var headlines, parts []string
 	clusters := map[string][]string{}
@@ -39,7 +40,7 @@ func Markdown(w io.Writer, plans ...Plan) error {
 	return err
 }
 
-// FoldDetails puts the details of one of several clusters under its name.
+// FoldDetails wraps the details of one cluster in a collapsed section with the cluster's name. It returns "" for empty details.
 func FoldDetails(cluster, details string) string {
 	if details == "" {
 		return ""
@@ -47,8 +48,8 @@ func FoldDetails(cluster, details string) string {
 	return fmt.Sprintf("\n<details><summary>Details of %s</summary>\n%s\n</details>\n", Prose(cluster), details)
 }
 
-// Details is the rest of the plan in Markdown, in folded sections. The most important come first, because a Git host limits
-// the length of a comment.
+// Details returns everything but the summary as collapsed Markdown sections. The most important sections come first, because
+// Git hosts limit the length of a comment.
 func Details(p Plan) string {
 	b := &strings.Builder{}
 	fold := func(title, body string) {
@@ -64,7 +65,8 @@ func Details(p Plan) string {
 	return b.String()
 }
 
-// markdownSettings is a diff that Git hosts colour. Every line has a prefix, so no value can close the block.
+// markdownSettings formats the changed settings as a diff code block, which Git hosts colour. Every line has a prefix, so that
+// no value can close the block.
 func markdownSettings(settings []diff.Setting) string {
 	b := &strings.Builder{}
 	for i, s := range settings {
@@ -87,7 +89,7 @@ func fenceDiff(lines string) string {
 	return "```diff\n" + lines + "```\n"
 }
 
-// securityDiff shows each finding in full.
+// securityDiff formats the findings as diff lines, with their complete values.
 func securityDiff(findings []diff.SecurityFinding) string {
 	b := &strings.Builder{}
 	for _, f := range findings {
@@ -97,6 +99,7 @@ func securityDiff(findings []diff.SecurityFinding) string {
 	return b.String()
 }
 
+// writeDiff writes the old value of a field as "-" lines and the new value as "+" lines. An empty value is skipped.
 func writeDiff(b *strings.Builder, path, have, want string) {
 	for _, side := range [][2]string{{"-", have}, {"+", want}} {
 		sign := side[0]
@@ -126,7 +129,7 @@ func markdownChanges(p Plan) string {
 		if l.Change.Reason.Code != "" && l.Change.Effect != diff.Delete {
 			details = append(details, Prose(l.reason()))
 		}
-		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
+		if cause := p.FirstPlan.describeCause(l.Change.Ref); cause != "" {
 			details = append(details, Prose(cause))
 		}
 		if l.Irreversible {
@@ -137,17 +140,17 @@ func markdownChanges(p Plan) string {
 		}
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "1. terminate instance %s\n", Prose(instance(m)))
+		fmt.Fprintf(b, "1. terminate instance %s\n", Prose(formatInstance(m)))
 	}
 	return b.String()
 }
 
-// internalField matches the fields whose values are hashes, or that the rollout order shows.
+// internalField matches the fields that Markdown output omits: hashes, and fields that the rollout order already shows.
 var internalField = regexp.MustCompile(`^(template|etcdSetup|follows|` + diff.InstancesField + `)$|[hH]ash$`)
 
 func fieldLines(fields []diff.FieldChange) (lines []string) {
 	for _, f := range fields {
-		have, want := shown(f.Have, f.Want)
+		have, want := truncateValues(f.Have, f.Want)
 		switch {
 		case internalField.MatchString(f.Path):
 		case f.Have == "" && f.Want == "": // "and 3 more"
@@ -164,7 +167,8 @@ func fieldLines(fields []diff.FieldChange) (lines []string) {
 	return lines
 }
 
-// markdownNotes lists what is no change, and the warnings that the summary has no room for.
+// markdownNotes returns a bullet list of everything in the plan that is not a change, including the warnings and blockers that
+// do not fit in the summary.
 func markdownNotes(p Plan) string {
 	notes := p.firstPlanText()
 	for _, r := range p.Confirmations {
@@ -199,7 +203,7 @@ func markdownNotes(p Plan) string {
 	for _, text := range texts {
 		notes = append(notes, printable.Some(refs[text], maxRowLines, ", ")+": "+Prose(text))
 	}
-	for _, l := range p.aged() {
+	for _, l := range p.leftoversWithAge() {
 		notes = append(notes, Prose(l.String()))
 	}
 	if len(notes) == 0 {
@@ -208,17 +212,18 @@ func markdownNotes(p Plan) string {
 	return "- " + strings.Join(notes, "\n- ") + "\n"
 }
 
-// escapes make text from a manifest or from AWS plain inside a table cell: it must not end the
-// cell, start a link or an element, or mention a user or an issue. A backslash would take
-// away the meaning of the one that is put behind it, and an entity stands for any character.
-var escapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "~", `\~`, "$", `\$`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
+// proseEscapes makes text from a manifest or from AWS inert in a table cell: it must not end the cell, start a link or an HTML
+// element, or mention a user or an issue. Backslashes are escaped because they would cancel the escape that follows them, and
+// ampersands because an HTML entity can stand for any character.
+var proseEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "~", `\~`, "$", `\$`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
 	"@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'")
 
-// Prose escapes a text for a line of Markdown, also in a table.
-func Prose(text string) string { return escapes.Replace(printable.Line(text)) }
+// Prose escapes text for use in a line of Markdown, including a table cell.
+func Prose(text string) string { return proseEscapes.Replace(printable.Line(text)) }
 
-// codeEscapes keep a backslash away from the pipe behind it: the pair would end the cell.
+// codeEscapes escapes pipes. It also separates a backslash from a pipe that follows it, because that pair would end the table
+// cell.
 var codeEscapes = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`, "\n", " ", "\r", " ", "`", "'")
 
-// Code is a text for the inside of a span of code, also in a table.
+// Code escapes text for use inside a Markdown code span, including one in a table cell.
 func Code(text string) string { return codeEscapes.Replace(printable.Keep(text)) }

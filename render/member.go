@@ -11,7 +11,8 @@ import (
 
 func replacesMember(c diff.Change) bool { return c.Member != nil }
 
-// memberPhrases name the control-plane nodes that move, and count the other etcd volumes that are replaced.
+// memberPhrases returns headline phrases that name the control-plane nodes that move to another zone, and count the etcd
+// volumes that are replaced within their zone.
 func (p Plan) memberPhrases() (phrases []string) {
 	inPlace := 0
 	for _, l := range p.Lines {
@@ -40,18 +41,18 @@ func (p Plan) countMemberNodes() int {
 	return len(groups)
 }
 
-// memberAvailability is for a plan that replaces a member.
+// memberAvailability returns the Availability text for a plan that replaces an etcd member.
 func (p Plan) memberAvailability() string {
 	members := 0
 	for _, l := range p.Lines {
-		if old, is := l.Change.Have.(topology.Volume); is && replacesMember(l.Change) {
+		if old, ok := l.Change.Have.(topology.Volume); ok && replacesMember(l.Change) {
 			members = len(old.Members)
 		}
 	}
-	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members) + p.promiseAPI()
+	return fmt.Sprintf("etcd runs on %d of %d members until a new one has copied the data.", members-1, members) + p.apiDowntimeNote()
 }
 
-// canReplaceMember reports whether a change is of an etcd volume that a revert could replace.
+// canReplaceMember reports whether c changes a volume of an etcd cluster that is large enough to have a member replaced.
 func canReplaceMember(c diff.Change) bool {
 	old, _ := c.Have.(topology.Volume)
 	return len(old.Members) >= diff.MinMembersToReplace

@@ -4,19 +4,20 @@ import (
 	"time"
 )
 
-// Page is the whole of a plan, for those to whom a comment has too little room. It holds what the comment may
-// hold and no more.
+// Page is the full plan of one cluster for a pull request, for when it does not fit in the comment. It holds nothing that the
+// comment may not show.
 type Page struct {
 	Cluster string `json:"cluster"`
 	Head    string `json:"head"`
 	Base    string `json:"base"`
 	Branch  string `json:"branch"`
 	Pull    int    `json:"pull"`
-	// Risk, and Text, which is the status.
+	// Risk is the name of the plan's risk, and Text is the status message.
 	Risk  string   `json:"risk"`
 	Text  string   `json:"text"`
 	Notes []string `json:"notes,omitempty"`
-	// Plan is the text that quorate plan prints, and Digest and Seen are of it and of what AWS had at At.
+	// Plan is the text that quorate plan prints. Digest is the digest of the plan, and Seen is the digest of the AWS state that
+	// was observed at the time At.
 	Plan   string    `json:"plan,omitempty"`
 	Digest string    `json:"digest"`
 	Seen   string    `json:"seen"`

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Plan is what is shown.
+// Plan holds everything that is displayed about the plan of one cluster.
 type Plan struct {
 	Cluster, Region string
 	Lines           []Line
@@ -24,35 +24,35 @@ type Plan struct {
 	Risk diff.Risk
 	// DeletesCluster is set for a plan of [diff.Teardown].
 	DeletesCluster bool
-	// Blockers are what the plan would wait for if it started now. They may also be among the Warnings.
+	// Blockers lists what the plan would wait for if it started now. A blocker may also appear in Warnings.
 	Blockers  []string
 	Kept      []diff.Kept
 	Unmanaged []diff.Unmanaged
 	Leftovers []Leftover
-	// Security lists the security-sensitive changes of the manifests.
+	// Security lists the security-sensitive changes in the manifests.
 	Security []diff.SecurityFinding
-	// Instances end with the cluster.
+	// Instances lists the instances that are terminated when the cluster is deleted.
 	Instances []topology.Instance
-	// At is when AWS was checked; ages are told only if it is set.
+	// At is when AWS was observed. If it is zero, the ages of leftovers are not shown.
 	At time.Time
-	// Notes tell what is no change.
+	// Notes are informational messages that are not changes.
 	Notes []diff.Note
-	// Warnings are sentences about the manifest that stop nothing.
+	// Warnings are messages about the manifests that do not block the plan.
 	Warnings []string
 	// FirstPlan is nil for a cluster that is new, or that Quorate has applied before.
 	FirstPlan *FirstPlan
-	// Drift has the corrections that are left out, because their drift is only reported.
+	// Drift lists the corrections that are left out of the plan, because the drift policy only reports them.
 	Drift []diff.Change
-	// Confirmations are the actions that need one.
+	// Confirmations lists the actions that need a confirmation.
 	Confirmations []confirm.Request
-	// Rollout is how instances are replaced; without stages none is.
+	// Rollout describes how instances are replaced. It has no stages if none is replaced.
 	Rollout Rollout
-	// Cost is zero if the plan was not priced; Bill asks Text for its lines.
+	// Cost is zero if the plan was not priced. If Bill is set, [Text] also prints the itemized bill.
 	Cost prices.Comparison
 	Bill bool
 }
 
-// allWarnings puts the unmanaged rules that expose something first.
+// allWarnings returns a warning for each unmanaged rule that exposes a service, followed by p.Warnings.
 func (p Plan) allWarnings() (warnings []string) {
 	for _, u := range p.Unmanaged {
 		if u.Exposes != "" {
@@ -63,23 +63,22 @@ func (p Plan) allWarnings() (warnings []string) {
 	return append(warnings, p.Warnings...)
 }
 
-// A Leftover carries the cluster's tags and is nothing that a plan could change. It is
-// only told.
+// A Leftover is an AWS resource that has the cluster's tags but that no plan changes. It is only reported.
 type Leftover struct {
 	Kind topology.Kind `json:"kind"`
 	ID   string        `json:"id"`
 	Name string        `json:"name,omitempty"`
-	// Created is zero where AWS does not tell.
+	// Created is zero if AWS does not report a creation time.
 	Created time.Time `json:"created,omitzero"`
-	// Age is filled when the plan is written.
+	// Age is filled in when the plan is rendered.
 	Age    string `json:"age,omitempty"`
 	Reason string `json:"reason"`
-	// InTheWay holds the end of the cluster back.
+	// InTheWay is set if the leftover blocks the deletion of the cluster.
 	InTheWay bool `json:"inTheWay,omitempty"`
 }
 
-// aged are the leftovers with their ages.
-func (p Plan) aged() []Leftover {
+// leftoversWithAge returns a copy of p.Leftovers with Age filled in where it is known.
+func (p Plan) leftoversWithAge() []Leftover {
 	aged := slices.Clone(p.Leftovers)
 	for i, l := range aged {
 		if !l.Created.IsZero() && !p.At.IsZero() {
@@ -89,7 +88,7 @@ func (p Plan) aged() []Leftover {
 	return aged
 }
 
-// String is the line as text.
+// String describes the leftover in one line.
 func (l Leftover) String() string {
 	text := string(l.Kind) + " " + l.ID
 	if l.Name != "" {
@@ -107,8 +106,8 @@ func (l Leftover) String() string {
 	return text + " is left over: " + l.Reason
 }
 
-// A Line is one change with its place in the order. After and Why are empty for a
-// forbidden change, which never happens.
+// A Line is one change with its position in the apply order. After lists the changes that it waits for, and Why explains the
+// position. Both are empty for a forbidden change, which is never applied.
 type Line struct {
 	Change diff.Change
 	After  []topology.Ref
@@ -118,7 +117,7 @@ type Line struct {
 	Irreversible bool
 }
 
-// irreversibleNote is said of each such change.
+// irreversibleNote is shown with each change that cannot be undone.
 const irreversibleNote = "no rollback and no revert returns to the old version; a failure must be fixed forward"
 
 // Irreversible reports whether any change cannot be undone.
@@ -126,7 +125,7 @@ func (p Plan) Irreversible() bool {
 	return slices.ContainsFunc(p.Lines, func(l Line) bool { return l.Irreversible })
 }
 
-// reason is the one sentence of a line: why it is done that way, or else why here.
+// reason returns the reason of the change if it has one, and otherwise the reason for its position in the order.
 func (l Line) reason() string {
 	if l.Change.Reason.Code != "" {
 		return l.Change.Reason.String()
@@ -134,8 +133,8 @@ func (l Line) reason() string {
 	return l.Why
 }
 
-// instance says which instance ends with the cluster.
-func instance(m topology.Instance) string {
+// formatInstance returns "ID (ZONE, ROLE)".
+func formatInstance(m topology.Instance) string {
 	text := m.ID + " (" + m.Zone
 	if m.Role != "" {
 		text += ", " + string(m.Role)
@@ -145,7 +144,7 @@ func instance(m topology.Instance) string {
 
 // Summary counts the changes by effect, such as "12 create, 3 roll".
 func (p Plan) Summary() string {
-	counts := p.counts()
+	counts := p.countByEffect()
 	var parts []string
 	for e := diff.Create; e <= diff.Forbid; e++ {
 		if n := counts[e]; n > 0 {
@@ -158,7 +157,7 @@ func (p Plan) Summary() string {
 	return strings.Join(parts, ", ")
 }
 
-func (p Plan) counts() map[diff.Effect]int {
+func (p Plan) countByEffect() map[diff.Effect]int {
 	counts := map[diff.Effect]int{}
 	for _, l := range p.Lines {
 		counts[l.Change.Effect]++
@@ -173,10 +172,10 @@ type jsonChange struct {
 	Fields []diff.FieldChange `json:"fields"`
 	After  []topology.Ref     `json:"after"`
 	Reason string             `json:"reason"`
-	// Code is that of the reason, where it is a condition.
+	// Code is the condition code of the reason, if it has one.
 	Code         condition.Code `json:"code,omitempty"`
 	Irreversible bool           `json:"irreversible,omitempty"`
-	// Cause is why the resource differs; only a first plan has it.
+	// Cause is why the resource differs. It is only set in the first plan of an adopted cluster.
 	Cause string `json:"cause,omitempty"`
 }
 
@@ -201,17 +200,17 @@ type jsonPlan struct {
 	Confirmations []confirm.Request      `json:"confirmations,omitempty"`
 }
 
-// jsonDrift has the effect that the correction would have.
+// jsonDrift is a drifted resource. Effect is the effect that correcting it would have.
 type jsonDrift struct {
 	Ref    topology.Ref       `json:"ref"`
 	Effect diff.Effect        `json:"effect"`
 	Fields []diff.FieldChange `json:"fields"`
 }
 
-// JSON writes the plan as one indented object; lists are never null.
+// JSON writes the plan as one indented JSON object. Lists are never null.
 func JSON(w io.Writer, p Plan) error {
 	out := jsonPlan{
-		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.aged(), Warnings: p.allWarnings(),
+		Cluster: p.Cluster, Region: p.Region, Overview: Summarize(p), Changes: []jsonChange{}, Kept: p.Kept, Notes: p.Notes, Leftover: p.leftoversWithAge(), Warnings: p.allWarnings(),
 		Unmanaged: p.Unmanaged, Cost: costJSON(p.Cost), Summary: map[string]int{}, FirstPlan: p.FirstPlan, Security: p.Security, Confirmations: p.Confirmations,
 	}
 	for _, c := range p.Drift {
@@ -233,7 +232,7 @@ func JSON(w io.Writer, p Plan) error {
 	for _, m := range p.Instances {
 		out.Instances = append(out.Instances, m.ID)
 	}
-	for effect, n := range p.counts() {
+	for effect, n := range p.countByEffect() {
 		out.Summary[effect.String()] = n
 	}
 	encoder := json.NewEncoder(w)

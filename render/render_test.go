@@ -176,12 +176,12 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 	long := strings.Repeat("--flag=false, ", 10)
 	for _, c := range []struct{ have, want, shownHave, shownWant string }{
 		{"a", "b", "a", "b"},
-		{"", long, "(none)", long[:longest-1] + "…"},
-		{"no", long, "no", long[:longest-1] + "…"},
+		{"", long, "(none)", long[:maxTextValueLength-1] + "…"},
+		{"no", long, "no", long[:maxTextValueLength-1] + "…"},
 		{long + "--nodes=1:4:a", long + "--nodes=1:9:a", "…--flag=false, --nodes=1:4:a", "…--flag=false, --nodes=1:9:a"},
 		{long + "a", long + "a b", "…g=false, --flag=false, a", "…g=false, --flag=false, a b"},
 	} {
-		if have, want := shown(c.have, c.want); have != c.shownHave || want != c.shownWant {
+		if have, want := truncateValues(c.have, c.want); have != c.shownHave || want != c.shownWant {
 			t.Errorf("%q → %q is shown as %q → %q", c.have, c.want, have, want)
 		}
 	}
@@ -205,7 +205,7 @@ func TestAnUnpricedMachineTypeIsNoSaving(t *testing.T) {
 		Now:   prices.Bill{{What: "network", Monthly: 30}, {What: "t3.medium", Monthly: 70}},
 		After: prices.Bill{{What: "network", Monthly: 30}, {What: "p9.huge", Monthly: math.NaN()}},
 	}}
-	if got := Summarize(p).lines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
+	if got := Summarize(p).rowLines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
 		t.Errorf("the cost is %q", got)
 	}
 }

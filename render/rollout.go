@@ -12,57 +12,58 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Rollout is how the instances of a plan are replaced: who, in which order, behind which gate, and how
-// long that takes. It has ids, zones, moments and counts, and nothing that an instance is made from.
+// A Rollout describes which instances a plan replaces, in which order, behind which gate, and how long that takes. It holds
+// only IDs, zones, times and counts, and no instance configuration.
 type Rollout struct {
-	// QuorumLost says that etcd has none now. The margins are those after it has recovered.
+	// QuorumLost is set if etcd has no quorum now. The margins are then those expected after it has recovered.
 	QuorumLost bool `json:"-"`
-	// UpgradeStep is nil unless the way goes through several minor versions of Kubernetes.
+	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions.
 	UpgradeStep *diff.UpgradeStep `json:"upgradeStep,omitempty"`
 	// Stages are in the order in which they begin.
 	Stages []Stage `json:"stages"`
-	// Seconds are expected from the beginning of the first stage to the end of the last.
+	// Seconds is the expected time from the start of the first stage to the end of the last.
 	Seconds int `json:"seconds"`
 	// Members says where the counts of etcd members come from.
 	Members string `json:"members,omitempty"`
 }
 
-// A Stage is the roll of one group.
+// A Stage is the rolling update of one group.
 type Stage struct {
 	Group topology.Ref  `json:"group"`
 	Role  topology.Role `json:"role"`
 	Zones []string      `json:"zones"`
-	// Instances are those that go, by zone and id.
+	// Instances lists the instances to replace, sorted by zone and ID.
 	Instances []Going `json:"instances"`
-	// Warm instances wait in the group's pool; they go at once.
+	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
-	// Order is why the group stands where it stands.
+	// Order explains the group's position in the rollout.
 	Order string `json:"order"`
-	// Gate is what has to hold before an instance goes, and Now what the gate says at this moment; empty if
-	// it was not asked.
+	// Gate describes the condition that must hold before an instance is terminated. Now is the gate's current verdict, or empty
+	// if the gate was not evaluated.
 	Gate string `json:"gate"`
 	Now  string `json:"now,omitempty"`
-	// Margins are of the etcd clusters that have a member on the instance, sorted by name.
+	// Margins has one entry for each etcd cluster with a member on the instance, sorted by name.
 	Margins []Margin `json:"margins,omitempty"`
-	// Pace is nil for control-plane nodes, of which one goes at a time.
+	// Pace is nil for control-plane nodes, which are replaced one at a time.
 	Pace *Pace `json:"pace,omitempty"`
-	// Each is how long one instance is expected to take until its successor does its work, and Seconds the
-	// whole stage. Learned is from how many instances that is known; with none it is a guess.
+	// Each is the expected number of seconds until one instance's replacement is ready, and Seconds is the expected duration of
+	// the stage. Learned is the number of earlier instances that the estimate is based on; if it is zero, the estimate is a
+	// guess.
 	Each    int `json:"each"`
 	Seconds int `json:"seconds"`
 	Learned int `json:"learned"`
-	// Within is how many seconds an instance may take before the roll halts.
+	// Within is how many seconds an instance may take to become ready before the rollout halts.
 	Within int `json:"within"`
 }
 
-// GateOpen is [Stage.Now] if the instance could be replaced at this moment.
+// GateOpen is the value of [Stage.Now] if the instance could be replaced right now.
 const GateOpen = "it may go"
 
 // Going is an instance that is to be replaced.
 type Going struct {
 	ID   string `json:"id"`
 	Zone string `json:"zone"`
-	// Why ends the sentence "it was …".
+	// Why is the reason for the replacement, worded to follow "it was".
 	Why string `json:"why"`
 }
 
@@ -70,7 +71,7 @@ type Going struct {
 type Margin struct {
 	Etcd   string `json:"etcd"`
 	Voters int    `json:"voters"`
-	// Majority is how many have to be healthy.
+	// Majority is how many members must be healthy for quorum.
 	Majority int `json:"majority"`
 	Before   int `json:"before"`
 	During   int `json:"during"`
@@ -81,15 +82,15 @@ func (m Margin) String() string {
 	return fmt.Sprintf("%s %d/%d → %d/%d → %d/%d, majority %d", m.Etcd, m.Before, m.Voters, m.During, m.Voters, m.After, m.Voters, m.Majority)
 }
 
-// A Pace is how many instances of a group are replaced side by side.
+// A Pace is how many instances of a group are replaced at the same time.
 type Pace struct {
 	Surge       int `json:"surge"`
 	Unavailable int `json:"unavailable"`
-	// Batches is how often that many go; the first instance goes alone if none of the group is of the new
-	// template yet.
+	// Batches is the number of batches. Canary is set if the first instance is replaced alone, because no instance of the group
+	// uses the new template yet.
 	Batches int  `json:"batches"`
 	Canary  bool `json:"canary"`
-	// SurgeOnly leaves it to the operator to end the instances (drainAndTerminate: false).
+	// SurgeOnly is set if the operator has to terminate the old instances (drainAndTerminate: false).
 	SurgeOnly bool `json:"surgeOnly,omitempty"`
 }
 
@@ -111,7 +112,7 @@ func (p Pace) String() string {
 	return text
 }
 
-// title says what is replaced, and how long that takes.
+// title returns a heading with the number of instances and stages, and the expected duration.
 func (r Rollout) title() string {
 	instances := 0
 	for _, s := range r.Stages {
@@ -120,39 +121,39 @@ func (r Rollout) title() string {
 	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), About(r.Seconds))
 }
 
-// takes is the time of a stage, and where that is known from.
-func (s Stage) takes() string {
+// describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
+func (s Stage) describeDuration() string {
 	if len(s.Instances) == 0 {
 		return "no instance runs; the next one is made from the new template"
 	}
-	known := "a guess, as no instance has told yet"
+	basis := "a guess, as no instance has told yet"
 	if s.Learned > 0 {
-		known = "as " + printable.Count(s.Learned, "instance") + " of this role took"
+		basis = "as " + printable.Count(s.Learned, "instance") + " of this role took"
 	}
 	text := About(s.Seconds)
 	if len(s.Instances) > 1 {
 		text += ", " + About(s.Each) + " each"
 	}
-	return text + " (" + known + "); halts if one is not ready within " + printable.Duration(time.Duration(s.Within)*time.Second)
+	return text + " (" + basis + "); halts if one is not ready within " + printable.Duration(time.Duration(s.Within)*time.Second)
 }
 
-// About is an estimate in whole minutes, rounded up.
+// About formats an estimated number of seconds as "about" and a duration, rounded up to whole minutes.
 func About(seconds int) string {
 	return "about " + printable.Duration(time.Duration((seconds+59)/60)*time.Minute)
 }
 
-// mostInstances are named in text output; JSON has all.
-const mostInstances = 12
+// maxListedInstances is how many instances the text output names for each reason. The JSON output has all of them.
+const maxListedInstances = 12
 
-// going tells the instances by what makes them old.
-func (s Stage) going() []string {
+// instanceLines returns one line for each replacement reason, with the instances that it applies to, and one for the warm pool.
+func (s Stage) instanceLines() []string {
 	ids := map[string][]string{}
 	for _, m := range s.Instances {
 		ids[m.Why] = append(ids[m.Why], m.ID+" ("+m.Zone+")")
 	}
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
-		lines = append(lines, printable.Some(ids[why], mostInstances, ", ")+": "+why)
+		lines = append(lines, printable.Some(ids[why], maxListedInstances, ", ")+": "+why)
 	}
 	if s.Warm > 0 {
 		lines = append(lines, printable.Count(s.Warm, "instance")+" of the warm pool: at once")
@@ -160,9 +161,9 @@ func (s Stage) going() []string {
 	return lines
 }
 
-// facts are the lines about a stage, below its title.
-func (s Stage) facts() []string {
-	lines := s.going()
+// detailLines returns the lines that the text output prints below the title of a stage.
+func (s Stage) detailLines() []string {
+	lines := s.instanceLines()
 	lines = append(lines, "gate: "+s.Gate)
 	if s.Now != "" {
 		lines = append(lines, "now: "+s.Now)
@@ -173,11 +174,11 @@ func (s Stage) facts() []string {
 	if s.Pace != nil && len(s.Instances) > 0 {
 		lines = append(lines, "pace: "+s.Pace.String())
 	}
-	return append(lines, s.takes())
+	return append(lines, s.describeDuration())
 }
 
-// textRollout writes the rollout for a terminal.
-func textRollout(b *strings.Builder, r Rollout) {
+// writeRollout writes the rollout as text for a terminal.
+func writeRollout(b *strings.Builder, r Rollout) {
 	if r.UpgradeStep != nil {
 		fmt.Fprintf(b, "  %s\n", r.UpgradeStep)
 	}
@@ -190,13 +191,13 @@ func textRollout(b *strings.Builder, r Rollout) {
 	}
 	for i, s := range r.Stages {
 		fmt.Fprintf(b, "  %3d. %s in %s: %s\n", i+1, s.Role, strings.Join(s.Zones, ", "), s.Group)
-		for _, fact := range s.facts() {
+		for _, fact := range s.detailLines() {
 			fmt.Fprintf(b, "       %s\n", fact)
 		}
 	}
 }
 
-// markdownRollout lists the stages.
+// markdownRollout formats the stages as a numbered Markdown list.
 func markdownRollout(r Rollout) string {
 	b := &strings.Builder{}
 	if r.UpgradeStep != nil {
@@ -215,5 +216,5 @@ func markdownRollout(r Rollout) string {
 	return b.String()
 }
 
-// Seconds are whole ones of a duration.
+// Seconds rounds a duration to whole seconds.
 func Seconds(d time.Duration) int { return int(d.Round(time.Second) / time.Second) }

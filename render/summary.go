@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Summary answers a reviewer's questions about a plan, in order. Its texts are plain and printable.
+// A Summary is the overview of a plan for a reviewer: a headline and a table of rows such as Risk, Availability and Cost. All
+// of its text is plain and printable.
 type Summary struct {
 	// Headline names the change; see [Plan.Headline].
 	Headline string `json:"headline"`
@@ -19,24 +20,24 @@ type Summary struct {
 	Rows []Row `json:"rows,omitempty"`
 }
 
-// A Row is one answer, in one or more sentences.
+// A Row is one topic of a summary, with one or more sentences about it.
 type Row struct {
 	Label string   `json:"label"`
 	Lines []string `json:"lines"`
 }
 
-// maxRowLines bounds the sentences of a row. The rest is in the plan.
+// maxRowLines limits the sentences in a row. The full plan has the rest.
 const maxRowLines = 3
 
 // restoreDowntime is an estimate: twice the 4.5 minutes of a small test cluster, whose instances launch faster than on AWS.
 const restoreDowntime = "10 minutes, and longer for a large database"
 
-// Summarize leaves out the rows that have nothing to say.
+// Summarize returns the summary of a plan. Rows without content are omitted.
 func Summarize(p Plan) Summary {
 	s := Summary{Headline: p.Headline()}
 	blockers := p.listBlockers()
 	switch {
-	case p.counts()[diff.Forbid] > 0: // nothing of such a plan is applied
+	case p.countByEffect()[diff.Forbid] > 0: // no part of such a plan is applied
 		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
 		s.Add("Security", p.securityLines()...)
 	case p.anyChange(diff.Change.Restores):
@@ -62,7 +63,7 @@ func Summarize(p Plan) Summary {
 	return s
 }
 
-// Add appends a row, unless its lines are empty.
+// Add appends a row, without empty or duplicate lines. It truncates a long row, and adds nothing if no line remains.
 func (s *Summary) Add(label string, lines ...string) {
 	row := Row{Label: label}
 	for _, line := range lines {
@@ -85,6 +86,7 @@ func orElse(lines []string, otherwise string) []string {
 	return lines
 }
 
+// listRefusals returns one line for each distinct reason among the forbidden changes, with the resources that it applies to.
 func (p Plan) listRefusals() (lines []string) {
 	refs := map[string][]topology.Ref{}
 	for _, l := range p.Lines {
@@ -110,7 +112,7 @@ var riskMeanings = map[diff.Risk]string{
 	diff.RiskDestructive: "something that may be in use is removed",
 }
 
-// riskLines repeat what a reviewer must not miss in the rows below.
+// riskLines returns the lines of the Risk row. They repeat the warnings from later rows that a reviewer must not miss.
 func (p Plan) riskLines(blocked bool) []string {
 	lines := []string{p.riskLine()}
 	if p.Irreversible() || p.DeletesCluster {
@@ -134,7 +136,7 @@ func (p Plan) riskLine() string {
 	return fmt.Sprintf("%s: %s", p.Risk, riskMeanings[p.Risk])
 }
 
-// countNodes counts the instances of the rollout by role: those that get a successor, and those that do not.
+// countNodes counts, by role, the nodes that the plan replaces and those that it removes without a replacement.
 func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 	replaced = map[topology.Role]int{}
 	removed = map[topology.Role]int{}
@@ -159,13 +161,20 @@ func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 	return replaced, removed
 }
 
-// nameNodes lists counts in the order in which roles are rolled.
-func nameNodes(counts map[topology.Role]int) (parts []string) {
-	for _, role := range []struct {
+// formatNodeCounts returns phrases such as "3 workers", in the order in which the roles are rolled.
+func formatNodeCounts(counts map[topology.Role]int) (parts []string) {
+	roles := []struct {
 		role topology.Role
 		name string
-	}{{topology.Bastion, "bastion"}, {topology.ControlPlane, "control-plane node"}, {topology.APIServer, "API server node"}, {topology.Worker, "worker"}} {
-		if n := counts[role.role]; n > 1 && role.role == topology.ControlPlane {
+	}{
+		{topology.Bastion, "bastion"},
+		{topology.ControlPlane, "control-plane node"},
+		{topology.APIServer, "API server node"},
+		{topology.Worker, "worker"},
+	}
+	for _, role := range roles {
+		n := counts[role.role]
+		if n > 1 && role.role == topology.ControlPlane {
 			parts = append(parts, printable.Count(n, role.name)+" (one zone at a time)")
 		} else if n > 0 {
 			parts = append(parts, printable.Count(n, role.name))
@@ -178,7 +187,7 @@ func (p Plan) isOutage() bool { return p.DeletesCluster || p.anyChange(diff.Chan
 
 func (p Plan) replacesLine() string {
 	replaced, _ := p.countNodes()
-	parts := nameNodes(replaced)
+	parts := formatNodeCounts(replaced)
 	switch {
 	case p.isOutage() || p.createsCluster():
 		return ""
@@ -198,14 +207,15 @@ func (p Plan) replacesLine() string {
 }
 
 func (p Plan) deletesLines() (lines []string) {
-	switch resources := printable.Count(len(p.Lines), "resource"); {
+	resources := printable.Count(len(p.Lines), "resource")
+	switch {
 	case p.DeletesCluster && len(p.Instances) == 0:
 		return []string{resources + "."}
 	case p.DeletesCluster:
 		return []string{resources + " and " + printable.Count(len(p.Instances), "instance") + "."}
 	}
-	if _, removed := p.countNodes(); len(nameNodes(removed)) > 0 {
-		lines = append(lines, strings.Join(nameNodes(removed), " and ")+", drained first.")
+	if _, removed := p.countNodes(); len(formatNodeCounts(removed)) > 0 {
+		lines = append(lines, strings.Join(formatNodeCounts(removed), " and ")+", drained first.")
 	}
 	var refs []topology.Ref
 	for _, l := range p.Lines {
@@ -213,7 +223,7 @@ func (p Plan) deletesLines() (lines []string) {
 			refs = append(refs, l.Change.Ref)
 		}
 		for _, f := range l.Change.Fields {
-			if f.CutsAccess() && !f.CutsAPIAccess() { // those are under Availability
+			if f.CutsAccess() && !f.CutsAPIAccess() { // a loss of API access is listed under Availability
 				lines = append(lines, l.Change.Ref.String()+": "+f.Reason.String())
 			}
 		}
@@ -221,7 +231,8 @@ func (p Plan) deletesLines() (lines []string) {
 	return append(lines, printable.Some(refs, maxRowLines, ", "))
 }
 
-// LowestMargin is the moment of the rollout with the fewest spare etcd members. It is false if no member is replaced.
+// LowestMargin returns the margin with the fewest spare etcd members during the rollout. It returns false if the rollout
+// affects no etcd member.
 func (r Rollout) LowestMargin() (Margin, bool) {
 	var all []Margin
 	for _, stage := range r.Stages {
@@ -233,7 +244,8 @@ func (r Rollout) LowestMargin() (Margin, bool) {
 	return slices.MinFunc(all, func(a, b Margin) int { return (a.During - a.Majority) - (b.During - b.Majority) }), true
 }
 
-// listAPIAccessLosses says who loses the Kubernetes API although it stays up, and what to do.
+// listAPIAccessLosses returns a warning for each change that cuts nodes or clients off from the Kubernetes API, although the
+// API stays up.
 func (p Plan) listAPIAccessLosses() (lines []string) {
 	for _, l := range p.Lines {
 		for _, f := range l.Change.Fields {
@@ -245,14 +257,16 @@ func (p Plan) listAPIAccessLosses() (lines []string) {
 	return lines
 }
 
-// promiseAPI follows a sentence about etcd's margin. It is empty if the plan cuts access to the API.
-func (p Plan) promiseAPI() string {
+// apiDowntimeNote returns a sentence, with a leading space, that says that no API downtime is expected. It returns "" if the
+// plan cuts access to the API.
+func (p Plan) apiDowntimeNote() string {
 	if len(p.listAPIAccessLosses()) > 0 {
 		return ""
 	}
 	return " No API downtime is expected."
 }
 
+// availabilityLine returns the text of the Availability row: what the plan means for the API and for running pods.
 func (p Plan) availabilityLine() string {
 	margin, touchesEtcd := p.Rollout.LowestMargin()
 	var sentences []string
@@ -268,7 +282,7 @@ func (p Plan) availabilityLine() string {
 	case touchesEtcd && margin.During < margin.Majority:
 		sentences = append(sentences, "The API is down while the control-plane node is replaced: etcd has no member to spare.")
 	case touchesEtcd:
-		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters)+p.promiseAPI())
+		sentences = append(sentences, fmt.Sprintf("etcd stays at %d of %d members or better.", margin.During, margin.Voters)+p.apiDowntimeNote())
 	}
 	replaced, removed := p.countNodes()
 	unavailable := 0
@@ -296,6 +310,7 @@ func (p Plan) availabilityLine() string {
 	return cmp.Or(strings.Join(sentences, " "), "No downtime is expected.")
 }
 
+// rollbackLine returns the text of the Rollback row: whether and how the plan can be undone.
 func (p Plan) rollbackLine() string {
 	replaced, _ := p.countNodes()
 	changesVolume := func(matches func(diff.Change) bool) bool {
@@ -322,7 +337,7 @@ func (p Plan) rollbackLine() string {
 		return "Not possible: a volume cannot shrink again."
 	case p.anyChange(diff.Change.Destroys):
 		return "A revert creates the deleted resources again, but not their data or addresses."
-	case len(nameNodes(replaced)) > 0:
+	case len(formatNodeCounts(replaced)) > 0:
 		return "A group rolls back automatically if its new nodes are unhealthy. To undo a finished rollout, revert the commit."
 	}
 	return "Revert the commit."
@@ -346,7 +361,7 @@ func (p Plan) securityLines() (lines []string) {
 	return lines
 }
 
-// accessLine is for a plan without security findings.
+// accessLine returns the text of the Security row for a plan without security findings.
 func (p Plan) accessLine() string {
 	switch {
 	case p.isOutage():
@@ -369,14 +384,16 @@ func (p Plan) costSummary() string {
 	case change == "unchanged":
 		return "No change."
 	case p.KnownCostChange() == "":
-		return "Unknown: some prices are missing. To fetch them: quorate prices refresh --region " + c.Region
-	case unpricedChange(c):
-		return signedMoney(c) + " a month, plus items whose price is unknown."
+		return "Unknown: some prices are missing."
+	case hasUnpricedChange(c):
+		return formatSignedChange(c) + " a month, plus items whose price is unknown."
+	case len(c.After.Unknown()) > 0: // a total would leave them out
+		return formatSignedChange(c) + " a month."
 	}
-	return signedMoney(c) + " a month, to " + money(c.Currency, c.After.Total()) + "."
+	return formatSignedChange(c) + " a month, to " + formatMoney(c.Currency, c.After.Total()) + "."
 }
 
-// writeText aligns the rows below the headline.
+// writeText writes the headline and the aligned rows for a terminal.
 func (s Summary) writeText(b *strings.Builder, cluster string) {
 	fmt.Fprintf(b, "%s: %s\n\n", cluster, s.Headline)
 	for _, row := range s.Rows {
@@ -387,7 +404,7 @@ func (s Summary) writeText(b *strings.Builder, cluster string) {
 	}
 }
 
-// Markdown is a heading and a table, whose header is the first row.
+// Markdown formats the summary as a heading and a table. The first row is the table's header.
 func (s Summary) Markdown(clusters string) string {
 	b := &strings.Builder{}
 	fmt.Fprintf(b, "### %s: %s\n", Prose(clusters), Prose(s.Headline))
@@ -405,26 +422,27 @@ func (s Summary) Markdown(clusters string) string {
 	return b.String()
 }
 
-// maxLineLength has room for the longest condition with its remedy.
+// maxLineLength limits a line in the Markdown summary. It is enough for the longest condition with its remedy.
 const maxLineLength = 600
 
-// Merge summarizes clusters that have the same headline. Where a row differs, each line names its clusters.
+// Merge combines the summaries of clusters that have the same headline; summaries[i] belongs to clusters[i]. A line that does
+// not apply to all clusters is prefixed with the names of those that it applies to.
 func Merge(clusters []string, summaries []Summary) Summary {
 	merged := Summary{Headline: summaries[0].Headline}
 	for _, label := range mergeLabels(summaries) {
 		row := Row{Label: label}
-		owners := map[string][]string{}
+		clustersByLine := map[string][]string{}
 		for i, s := range summaries {
-			for _, line := range s.lines(label) {
-				if owners[line] == nil {
+			for _, line := range s.rowLines(label) {
+				if clustersByLine[line] == nil {
 					row.Lines = append(row.Lines, line)
 				}
-				owners[line] = append(owners[line], clusters[i])
+				clustersByLine[line] = append(clustersByLine[line], clusters[i])
 			}
 		}
 		for i, line := range row.Lines {
-			if len(owners[line]) < len(clusters) {
-				row.Lines[i] = strings.Join(owners[line], ", ") + ": " + line
+			if len(clustersByLine[line]) < len(clusters) {
+				row.Lines[i] = strings.Join(clustersByLine[line], ", ") + ": " + line
 			}
 		}
 		merged.Rows = append(merged.Rows, row)
@@ -432,7 +450,8 @@ func Merge(clusters []string, summaries []Summary) Summary {
 	return merged
 }
 
-// mergeLabels keeps the order of the rows, of which each summary has only some.
+// mergeLabels returns the row labels of all summaries, preserving their relative order. Each summary may have only some of the
+// rows.
 func mergeLabels(summaries []Summary) (labels []string) {
 	for _, s := range summaries {
 		at := 0
@@ -446,7 +465,7 @@ func mergeLabels(summaries []Summary) (labels []string) {
 	return labels
 }
 
-func (s Summary) lines(label string) []string {
+func (s Summary) rowLines(label string) []string {
 	if i := slices.IndexFunc(s.Rows, func(r Row) bool { return r.Label == label }); i >= 0 {
 		return s.Rows[i].Lines
 	}

@@ -10,25 +10,25 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// signs are what plans of this field are read by: plus, tilde, minus.
-var signs = map[diff.Effect]string{
+// effectSymbols mark the changes in text output, with the +, ~ and - that Terraform plans use.
+var effectSymbols = map[diff.Effect]string{
 	diff.Create: "+", diff.InPlace: "~", diff.Roll: "↻", diff.Replace: "±", diff.Delete: "-", diff.Retire: "⊖", diff.Forbid: "✗",
 }
 
-// A Painter colours a piece of text by the effect it belongs to; see [Plain].
+// A Painter colours text according to an effect; see [Plain].
 type Painter func(effect diff.Effect, text string) string
 
-// Plain paints nothing.
+// Plain is a [Painter] that adds no colour.
 func Plain(_ diff.Effect, text string) string { return text }
 
-// Text writes the plan for a terminal: its [Summary], and one line for each change in the order they
-// happen, the fields that differ beneath, and the reason where it says more than
-// that a parent comes first.
+// Text writes the plan for a terminal. It writes the [Summary], and then one line for each change in apply order. Below each
+// change are the fields that differ and, for rolls and stronger effects, the reason.
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
-	if len(p.Lines)+len(p.Security) > p.counts()[diff.Forbid] {
+	if len(p.Lines)+len(p.Security) > p.countByEffect()[diff.Forbid] {
 		summary := Summarize(p)
-		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return slices.Contains([]string{"Warnings", "Refused", "Drift", "Confirm"}, r.Label) }) // they follow in full
+		printedInFull := []string{"Warnings", "Refused", "Drift", "Confirm"}
+		summary.Rows = slices.DeleteFunc(summary.Rows, func(r Row) bool { return slices.Contains(printedInFull, r.Label) })
 		summary.writeText(b, p.Cluster)
 	}
 	fmt.Fprintf(b, "Plan for %s in %s: %s\n", p.Cluster, p.Region, p.Summary())
@@ -36,8 +36,8 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		fmt.Fprintf(b, "  warning: %s\n", printable.Line(warning))
 	}
 	for _, l := range p.Lines {
-		textLine(b, l, paint)
-		if cause := p.FirstPlan.cause(l.Change.Ref); cause != "" {
+		writeChange(b, l, paint)
+		if cause := p.FirstPlan.describeCause(l.Change.Ref); cause != "" {
 			fmt.Fprintf(b, "      %s\n", cause)
 		}
 	}
@@ -47,8 +47,8 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	for line := range strings.Lines(securityDiff(p.Security)) {
 		b.WriteString("      " + line)
 	}
-	textRollout(b, p.Rollout)
-	textDrift(b, p)
+	writeRollout(b, p.Rollout)
+	writeDrift(b, p)
 	for _, k := range p.Kept {
 		fmt.Fprintf(b, "  = %s stays: %s\n", k.Ref, printable.Line(k.Reason))
 	}
@@ -62,34 +62,34 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 		fmt.Fprintf(b, "  i %s: %s\n", n.Ref, printable.Line(n.Text))
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+instance(m)))
+		fmt.Fprintf(b, "  %s\n", paint(diff.Delete, "- terminate instance "+formatInstance(m)))
 	}
-	for _, l := range p.aged() {
+	for _, l := range p.leftoversWithAge() {
 		fmt.Fprintf(b, "  ? %s\n", printable.Line(l.String()))
 	}
 	if line := p.costLine(); line != "" {
 		b.WriteString(line + "\n")
 	}
 	if p.Bill {
-		textCost(b, p.Cost)
+		writeCostLines(b, p.Cost)
 	}
 	for _, sentence := range p.firstPlanText() {
 		fmt.Fprintln(b, sentence)
 	}
-	textRequests(b, p.Confirmations)
+	writeConfirmations(b, p.Confirmations)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-func textLine(b *strings.Builder, l Line, paint Painter) {
+func writeChange(b *strings.Builder, l Line, paint Painter) {
 	e := l.Change.Effect
-	fmt.Fprintf(b, "  %s\n", paint(e, fmt.Sprintf("%s %-8s %s", signs[e], e, l.Change.Ref)))
+	fmt.Fprintf(b, "  %s\n", paint(e, fmt.Sprintf("%s %-8s %s", effectSymbols[e], e, l.Change.Ref)))
 	for _, f := range l.Change.Fields {
 		if f.Have == "" && f.Want == "" { // "and 3 more"
 			fmt.Fprintf(b, "      %s\n", f.Path)
 			continue
 		}
-		have, want := shown(f.Have, f.Want)
+		have, want := truncateValues(f.Have, f.Want)
 		fmt.Fprintf(b, "      %s: %s → %s\n", printable.Line(f.Path), have, want)
 		if f.CutsAccess() {
 			fmt.Fprintf(b, "      %s\n", paint(diff.Delete, "destructive: "+printable.Line(f.Reason.String())))
@@ -103,25 +103,29 @@ func textLine(b *strings.Builder, l Line, paint Painter) {
 	}
 }
 
-// longest is where a value is cut in text output; JSON has it whole.
-const longest = 96
+// maxTextValueLength is the length in characters at which a displayed value is truncated. The JSON output has the full value.
+const maxTextValueLength = 96
 
-// shown are a field's two values. Long ones are cut so that it is seen where they begin to differ.
-func shown(have, want string) (string, string) {
+// truncateValues formats the old and new value of a field for display. Long values are truncated so that the point where they
+// start to differ stays visible.
+func truncateValues(have, want string) (string, string) {
 	a := []rune(printable.Line(have))
 	b := []rune(printable.Line(want))
-	same := 0
-	for same < min(len(a), len(b)) && a[same] == b[same] {
-		same++
+	common := 0 // length of the common prefix
+	for common < min(len(a), len(b)) && a[common] == b[common] {
+		common++
 	}
-	const before = longest / 4
-	if max(len(a), len(b)) <= longest || same < longest/2 {
-		same = before
+	const leadingContext = maxTextValueLength / 4
+	start := common - leadingContext
+	if max(len(a), len(b)) <= maxTextValueLength || common < maxTextValueLength/2 {
+		start = 0
 	}
-	return cut(a, same-before), cut(b, same-before)
+	return truncateFrom(a, start), truncateFrom(b, start)
 }
 
-func cut(value []rune, from int) string {
+// truncateFrom returns up to maxTextValueLength characters of value, starting at index from, with an ellipsis wherever text was
+// cut. It returns "(none)" for an empty value.
+func truncateFrom(value []rune, from int) string {
 	if len(value) == 0 {
 		return "(none)"
 	}
@@ -131,8 +135,8 @@ func cut(value []rune, from int) string {
 		before = "…"
 		value = value[from:]
 	}
-	if len(value) > longest {
-		value = value[:longest-1]
+	if len(value) > maxTextValueLength {
+		value = value[:maxTextValueLength-1]
 		after = "…"
 	}
 	return before + string(value) + after

@@ -15,12 +15,14 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
+// rulesContext is the context of the commit status about the rules in quorate.yaml.
 const rulesContext = "quorate/rules"
 
-// recordProgress lets the rules go by how the reconcile ended, and runs those again who waited for it.
+// recordProgress gives the outcome of a reconcile to the promotion rules, and schedules the clusters that were waiting for that
+// outcome. It also posts a status if the rules were overridden.
 func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
 	if ctx.Err() != nil {
-		return // what a stopping service did not see to its end says nothing about the cluster
+		return // a reconcile that a shutdown interrupted says nothing about the cluster
 	}
 	if r.Decision != nil && r.Decision.Override != "" && !r.Status.Reconcile.Gated {
 		s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: rulesContext, State: commitstatus.Success, Description: r.Decision.Reason.String()})
@@ -31,8 +33,8 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 	}
 }
 
-// readRules reads the rules of the commit, and says what is wrong with them. It is false if they cannot be read
-// now; then the commit is not taken yet.
+// readRules reads the rules of a commit, and posts a status if they are invalid or have changed. It returns false if they cannot
+// be read right now. The caller must then not accept the commit yet.
 func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (promotion.Rulebook, bool) {
 	book, err := s.cfg.Promotion.Read(commit.Hash)
 	if err != nil {
@@ -52,13 +54,13 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	return book, true
 }
 
-// acceptRules makes rules and clusters of the commit those that count, and returns the clusters whose waiting may
-// have ended with that. The service is locked.
+// acceptRules gives the rules and the clusters of a new head to the promotion rules. It returns the clusters that may no longer
+// have to wait. The caller must hold s.mu.
 func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
-		if m.skip == nil {
-			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Files: m.files, Digest: m.want.Digest})
+		if m.skipErr == nil {
+			clusters = append(clusters, promotion.Cluster{Name: name, Unit: m.unit, Path: m.want.File, Inputs: s.units[m.unit].Inputs, Files: m.filesHash, Digest: m.want.Digest})
 		}
 	}
 	for path, u := range s.units {
@@ -69,6 +71,7 @@ func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook)
 	return s.cfg.Promotion.SetHead(commit, book, slices.AppendSeq(clusters, maps.Values(s.foreign)))
 }
 
+// describeInvalidUnit returns a placeholder that stands for a unit with invalid manifests in the promotion rules.
 func describeInvalidUnit(path string, u manifests.Unit) promotion.Cluster {
 	file := u.Errors()[0].File
 	if u.Template != nil {

@@ -411,7 +411,7 @@ func (k *talk) serve() {
 		k.t.Fatal(err)
 	}
 	run := func(ctx context.Context, t task) reconcile.Result {
-		return reconciler.Run(ctx, reconcile.Request{Cluster: t.cluster, Commit: t.commit, Skip: t.skip, Source: ruled{promotion: progress}, Lease: &lease.Lease{}})
+		return reconciler.Run(ctx, reconcile.Request{Cluster: t.cluster, Commit: t.commit, Skip: t.skipErr, Source: ruled{promotion: progress}, Lease: &lease.Lease{}})
 	}
 	plan := func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 		planner, _ := k.backend.Planner(ctx, c)

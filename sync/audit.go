@@ -14,57 +14,59 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// startRecord is the audit record of a reconcile that is about to carry out its plan.
-func startRecord(of reconcile.Result, commit, author string) audit.Record {
-	r := audit.Record{Began: of.Planned.At}
-	fillRecord(of, &r, of.Planned.Cluster, commit, "")
-	if !r.Maintenance {
-		r.Author = author
+// newStartRecord returns the audit record of a reconcile that is about to apply its plan.
+func newStartRecord(result reconcile.Result, commit, author string) audit.Record {
+	record := audit.Record{Began: result.Planned.At}
+	fillRecord(result, &record, result.Planned.Cluster, commit, "")
+	if !record.Maintenance {
+		record.Author = author
 	}
-	for _, s := range of.Planned.Steps {
-		r.Steps = append(r.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
+	for _, s := range result.Planned.Steps {
+		record.Steps = append(record.Steps, audit.Step{Ref: s.Change.Ref.String(), Effect: s.Change.Effect.String(), State: "unknown", Zone: s.Zone})
 	}
-	return r
+	return record
 }
 
-// audit ends the audit log of a reconcile: with a record if it changed or refused anything.
-func (s *controller) audit(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
+// auditReconcile closes the audit record of a finished reconcile. A reconcile that failed before it changed anything is marked as
+// interrupted. Otherwise a record is written only if something was changed, was refused or failed.
+func (s *controller) auditReconcile(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
 	s.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
-		record, tells := recordOf(r)
+		record, worthRecording := buildAuditRecord(r)
 		switch {
 		case r.Err != nil && !r.Report.Acted() && len(r.Report.Maintenance.Actions) == 0:
 			return s.cfg.Auditor.Interrupt(ctx, want.Name, r.Status.SyncReason().String())
-		case !tells:
+		case !worthRecording:
 			return s.cfg.Auditor.Forget(want.Name)
 		}
 		fillRecord(r, &record, want, commit.Hash, reason)
 		record.Began = began
 		record.Ended = time.Now()
-		if !record.Maintenance { // which no author asked for
+		if !record.Maintenance { // the commit's author did not ask for maintenance
 			record.Author = commit.Author
 		}
 		return s.cfg.Auditor.Record(ctx, record)
 	})
 }
 
-// writeAuditLog bounds the time of a write, if there is a trail. What is not pushed now is pushed later.
+// writeAuditLog calls write with a timeout, unless the service has no audit log. A failure is only logged, because records that
+// are not pushed now are pushed later.
 func (s *controller) writeAuditLog(ctx context.Context, cluster string, write func(context.Context) error) {
 	if s.cfg.Auditor == nil {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, postLimit)
+	limited, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	if err := write(limited); err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("audit log not pushed yet", "cluster", cluster, "error", err, "code", condition.AuditLogNotPushed)
 	}
 }
 
-// fillRecord fills in what a record tells of a cluster whatever a reconcile comes to.
+// fillRecord sets the fields of an audit record that do not depend on the outcome of the reconcile.
 func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, commit string, reason schedule.Reason) {
 	change := r.Status.Reconcile.Change
 	record.Maintenance = change.Maintenance
 	if change.CorrectsDrift {
-		reason = schedule.Drift // whatever the reconcile was made for
+		reason = schedule.Drift // regardless of what triggered the reconcile
 		record.CorrectsDrift = true
 	}
 	record.Cluster = c.Name
@@ -79,28 +81,30 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 	}
 }
 
-// auditedIdentity is where the cluster was seen, for the audit log; nil if it was not observed, or an operator must say what is true.
+// auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity during its
+// teardown. It returns nil if the cluster was not observed, or if an operator must first confirm its identity.
 func auditedIdentity(r reconcile.Result) *audit.Identity {
-	p := r.Planned
-	h := p.Identity.Identity
+	planned := r.Planned
+	observed := planned.Identity.Identity
 	switch {
-	case h.Deleting && r.Mode == reconcile.Teardown:
+	case observed.Deleting && r.Mode == reconcile.Teardown:
 		return &audit.Identity{}
-	case h.Account == "" || len(p.Identity.Refused) > 0:
+	case observed.Account == "" || len(planned.Identity.Refused) > 0:
 		return nil
 	}
-	return &audit.Identity{Account: h.Account, Region: h.Region, VPC: h.VPC}
+	return &audit.Identity{Account: observed.Account, Region: observed.Region, VPC: observed.VPC}
 }
 
-// flushAuditLog pushes what could not be pushed before, in the background.
+// flushAuditLog pushes, in the background, the audit records that could not be pushed earlier.
 func (s *controller) flushAuditLog(ctx context.Context) {
 	s.tasks.Go(func() {
-		s.writeAuditLog(ctx, repositoryTrail, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
+		s.writeAuditLog(ctx, repositoryAuditKey, func(ctx context.Context) error { return s.cfg.Auditor.Flush(ctx) })
 	})
 }
 
-// recordOf is what a reconcile did, and whether that is worth a record: it changed or refused something.
-func recordOf(r reconcile.Result) (audit.Record, bool) {
+// buildAuditRecord returns the steps and the result of a reconcile as an audit record. It returns false if there is nothing to
+// record, because nothing was changed, was refused or failed.
+func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
 	var record audit.Record
 	changed := false
 	refused := r.Status.Reconcile.Refused
@@ -111,11 +115,11 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 		}
 		changed = changed || o.Acted || o.RequestCount > 0
 		refused = refused || o.Refused()
-		record.Steps = append(record.Steps, stepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
+		record.Steps = append(record.Steps, auditStepOf(o, len(r.Planned.Plan.Forbidden()) > 0))
 	}
 	for _, m := range r.Report.Repairs {
 		if m.Acted && m.Err == nil && m.Reason.Code != "" {
-			step := stepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
+			step := auditStepOf(apply.Outcome{Ref: m.Group, State: apply.Done, Reason: m.Reason, Acted: true}, false)
 			step.Effect = "repair"
 			changed = true
 			record.Steps = append(record.Steps, step)
@@ -127,10 +131,12 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 	}
 	why := r.Status.SyncReason()
 	switch {
-	case refused && !changed, why.Code == condition.LeftoversInTheWay && !r.Report.Acted():
-		record.Result, record.Reason, record.Code = audit.Refused, why.String(), string(why.Code)
+	case refused && !changed, why.Code == condition.DeletionBlocked && !r.Report.Acted():
+		record.Result = audit.Refused
+		record.Reason, record.Code = why.String(), string(why.Code)
 	case r.Report.State() == apply.Failed:
-		record.Result, record.Reason, record.Code = audit.Failed, why.String(), string(why.Code)
+		record.Result = audit.Failed
+		record.Reason, record.Code = why.String(), string(why.Code)
 	case changed:
 		record.Result = audit.Changed
 	default:
@@ -139,8 +145,8 @@ func recordOf(r reconcile.Result) (audit.Record, bool) {
 	return record, true
 }
 
-// stepOf is an outcome as the trail tells it; of a plan that is forbidden, it was refused.
-func stepOf(o apply.Outcome, forbidden bool) audit.Step {
+// auditStepOf converts the outcome of a step for the audit log. If the plan is forbidden, the step is recorded as refused.
+func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
 	s := audit.Step{
 		Ref: o.Ref.String(), Effect: o.Effect.String(), State: string(o.State), Reason: o.Reason.String(), Code: string(o.Reason.Code), Zone: o.Zone,
 		Began: o.Began, Milliseconds: o.Took.Milliseconds(), MoreRequests: o.RequestCount - len(o.Requests),

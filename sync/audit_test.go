@@ -92,7 +92,7 @@ func TestAReconcileIsRecordedIfItChangedOrRefusedAnything(t *testing.T) {
 			audit.Changed, "done refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			record, tells := recordOf(c.result.WithStatus())
+			record, tells := buildAuditRecord(c.result.WithStatus())
 			var states []string
 			for _, s := range record.Steps {
 				states = append(states, s.State)
@@ -120,7 +120,7 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	vpc := topology.Ref{Kind: topology.KindVPC, Name: "ha.example.com"}
 	group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "a.masters.ha.example.com"}
 	yes := quorum.Verdict{Answer: quorum.Proceed, Cluster: "main", Margin: quorum.Margin{Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}}
-	record, _ := recordOf(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{
+	record, _ := buildAuditRecord(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{
 		{Ref: group, Effect: diff.Roll, State: apply.Waiting, Reason: because("it boots"), Zone: "us-east-1a", Acted: true, Verdict: &yes, Began: began, Took: 1500 * time.Millisecond,
 			Requests: []awsapi.Request{{Operation: "TerminateInstances", ID: "id-1"}}, RequestCount: 3},
 		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: because("it comes after"), Behind: group},
@@ -147,7 +147,7 @@ func TestOnlyARepairThatChangedSomethingIsAStepInTheTrail(t *testing.T) {
 		"waiting": {controlplane.Repair{Advice: advice}, audit.Record{}},
 		"denied":  {controlplane.Repair{Advice: advice, Acted: true, Err: errors.New("denied")}, audit.Record{Result: audit.Failed, Reason: step.Reason, Code: step.Code}},
 	} {
-		record, tells := recordOf(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
+		record, tells := buildAuditRecord(reconcile.Result{Report: apply.Report{Repairs: []controlplane.Repair{c.repair}}}.WithStatus())
 		if d := cmp.Diff(c.want, record); d != "" || tells != (c.want.Result != "") {
 			t.Errorf("%s: recorded: %t (-want +got):\n%s", name, tells, d)
 		}
@@ -186,7 +186,7 @@ func TestAReconcileThatGoesOnIsOnRecordWithWhoIsBehindIt(t *testing.T) {
 		Planned:  reconcile.Planned{Steps: []order.Step{{Change: diff.Change{Ref: vpc, Effect: diff.Create}}}},
 		Decision: &promotion.Decision{PullRequest: "https://git.example.com/pulls/7", Approvers: "ada, eve", Override: "it burns (ada)"},
 	}
-	if r := startRecord(of.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
+	if r := newStartRecord(of.WithStatus(), "abc", "Bob"); r.Author != "Bob" || len(r.Steps) != 1 || r.PullRequest != of.Decision.PullRequest || r.Approver != "ada, eve" || r.Override != "it burns (ada)" {
 		t.Errorf("begun as %+v", r)
 	}
 }

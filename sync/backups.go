@@ -20,24 +20,26 @@ import (
 )
 
 const (
-	// Backup stores are listed at every tenth poll of Git, within these bounds.
+	// Backup stores are listed once in ten Git poll intervals, within these bounds.
 	minBackupPoll, maxBackupPoll = time.Second, 5 * time.Minute
 	// verifyTimeout bounds the downloads and restores of one cluster.
 	verifyTimeout = 2 * time.Hour
 )
 
-// The results of a cluster's verifications, beside those that are a [backups.Outcome]. They are values of a metric's label.
+// These are results of a cluster's backup verification, in addition to the values of [backups.Outcome]. They are used as values
+// of a metric label.
 const verificationOff, verificationPending = "off", "pending"
 
-// A backupReport is the state of a cluster's backups, over all its etcd clusters.
+// A backupReport summarizes the backups of all etcd clusters of one cluster.
 type backupReport struct {
 	result  string
 	problem condition.Condition
-	// commit is the head at which it was reported.
+	// commit is the head at the time of the report.
 	commit string
 }
 
-// watchBackups verifies the backups of the clusters that have opted in. It takes no slot and no lease, so it delays no reconcile.
+// watchBackups periodically verifies the backups of the clusters that have opted in, until ctx ends. It takes neither a worker
+// nor a cluster's lease, so it never delays a reconcile.
 func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	etcdbackup.RemoveLeftovers()
 	s := r.service
@@ -55,7 +57,7 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 			report := backupReport{result: verificationOff}
 			rows := []web.Backup(nil)
 			if _, err := s.elector.Lease(); err == nil && inventory[name].VerifyBackups { // a plan-only service has no lease
-				report, rows = r.verifyBackups(ctx, inventory[name].cluster())
+				report, rows = r.verifyBackups(ctx, inventory[name].toCluster())
 			}
 			if ctx.Err() != nil {
 				return
@@ -74,14 +76,15 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	}
 }
 
-// acceptedClusters returns a copy of the inventory, and the head.
+// acceptedClusters returns a copy of the inventory, and the hash of the head.
 func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.inventory), s.head.Hash
 }
 
-// verifyBackups goes by the accepted settings, so no pull request, and no commit that still needs approvals, opens a backup.
+// verifyBackups runs the backup verifications that are due for a cluster, and returns a summary and the rows for the UI. It uses
+// the last accepted settings, so neither a pull request nor an unapproved commit can cause a backup to be opened.
 func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
@@ -110,7 +113,7 @@ func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster)
 	return summarizeBackups(all, client.Now(), settings.Stopped)
 }
 
-// summarizeBackups reports the worst of the etcd clusters.
+// summarizeBackups returns the worst result among the etcd clusters, and a UI row for each etcd cluster.
 func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report backupReport, rows []web.Backup) {
 	order := []string{string(backups.Verified), verificationPending, string(backups.Failed), string(backups.Corrupt)}
 	worst := 0
@@ -137,21 +140,28 @@ func summarizeBackups(all []backups.Status, now time.Time, stopped bool) (report
 	return report, rows
 }
 
-// reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted on each new head.
-func (s *controller) reportBackups(ctx context.Context, cluster string, before, now backupReport) {
-	changed := before.problem.Code != now.problem.Code
-	if changed {
-		s.start(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
+// reportBackups posts the status quorate/backups/CLUSTER on the head when the result changes. A problem is posted again on each
+// new head. When the problem changes, the cluster is also reconciled.
+func (s *controller) reportBackups(ctx context.Context, cluster string, previous, current backupReport) {
+	code := current.problem.Code
+	problemChanged := previous.problem.Code != code
+	if problemChanged {
+		s.enqueueByName(ctx, cluster, schedule.Retry) // a change that the backups block need not wait for the next drift check
 	}
-	status := commitstatus.Status{Commit: now.commit, Context: "quorate/backups/" + cluster, State: commitstatus.Success, Description: "the latest backups that were verified can be restored"}
-	switch code := now.problem.Code; {
-	case now.commit == "", !changed && before.result == now.result && (code == "" || before.commit == now.commit):
+	sameResult := !problemChanged && previous.result == current.result
+	problemOnNewHead := code != "" && previous.commit != current.commit
+	if current.commit == "" || sameResult && !problemOnNewHead {
 		return
+	}
+	status := commitstatus.Status{Commit: current.commit, Context: "quorate/backups/" + cluster, State: commitstatus.Success, Description: "the latest backups that were verified can be restored"}
+	switch {
 	case code == condition.BackupUnverified || code == condition.BackupsUnknown:
-		status.State, status.Description = commitstatus.Error, commitstatus.Describe(now.problem)
+		status.State = commitstatus.Error
+		status.Description = commitstatus.Describe(current.problem)
 	case code != "":
-		status.State, status.Description = commitstatus.Failure, commitstatus.Describe(now.problem)
-	case now.result != string(backups.Verified):
+		status.State = commitstatus.Failure
+		status.Description = commitstatus.Describe(current.problem)
+	case current.result != string(backups.Verified):
 		return
 	}
 	s.postStatus(ctx, status)

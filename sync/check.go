@@ -18,69 +18,77 @@ import (
 )
 
 const (
-	// minFleet is from how many clusters in an account and region they are checked through its inventory. Fewer are reconciled in
-	// every check: that costs little, and delays no field.
-	minFleet = 5
-	// maxSpread bounds the time over which one check is spread, so that a nightly check stays in the night.
+	// minFleetSize is the number of clusters in one account and region from which they are checked as a fleet, by listing the
+	// whole account. Fewer clusters are fully reconciled in every check, which costs little and reads every field each time.
+	minFleetSize = 5
+	// maxSpread bounds the time over which one scheduled check is spread, so that a nightly check ends during the night.
 	maxSpread = 8 * time.Minute
-	// probesPerWorker is how many quick checks run at once for each of --parallel. They mostly wait between two probes of etcd.
+	// probesPerWorker is how many quick checks run at once for each worker of --parallel. A quick check spends most of its time
+	// waiting between two probes of etcd.
 	probesPerWorker = 4
 )
 
 // fleetConfig is what a controller needs for quick checks.
 type fleetConfig struct {
-	// Inventory returns that of a cluster's account. If it is nil, every check is a reconcile.
+	// Inventory returns the inventory of a cluster's account. If the field is nil, every check is a full reconcile.
 	Inventory func(desired.Cluster) *inventory.Account
-	// QuickCheck is [reconcile.Reconciler.QuickCheck]. It runs on Probes.
+	// QuickCheck is [reconcile.Reconciler.QuickCheck]. It runs on the Probes queue.
 	QuickCheck func(context.Context, desired.Cluster, *reconcile.Baseline) (reconcile.Result, error)
 	Probes     *queue.Queue
-	// OnQuickCheck is called if a quick check found nothing, and no reconcile has overtaken it.
+	// OnQuickCheck is called after a quick check that found no change, unless a reconcile was queued in the meantime.
 	OnQuickCheck func(ctx context.Context, c desired.Cluster, commit string, r reconcile.Result, took time.Duration)
 	// Rotation and FullCheck are [Config.RotationInterval] and [Config.FullCheckInterval].
 	Rotation, FullCheck time.Duration
 }
 
-// checkState is what the scheduled checks know of a cluster. The controller's lock guards it.
+// checkState is what scheduled drift checks remember about a cluster. It is guarded by controller.mu.
 type checkState struct {
-	// baseline is nil unless the last reconcile left one.
+	// baseline is what a quick check compares AWS with. It is nil unless the last reconcile produced one.
 	baseline *reconcile.Baseline
-	// reconciled is when that was, and reread when the reads that rotate were last the same.
-	reconciled, reread time.Time
-	// differs is set if the last plan had changes, so that the next one probably has too.
-	differs bool
-	probing bool
-	// recording is set while a reconcile runs that reads everything afresh, and can leave a baseline.
-	recording bool
+	// lastReconcile is when the last reconcile began.
+	lastReconcile time.Time
+	// lastReread is when the resources that AWS cannot list for a whole account were last read.
+	lastReread time.Time
+	// planHadChanges is set if the last plan had changes. The next plan then probably has changes too.
+	planHadChanges bool
+	// inQuickCheck is set while a quick check is queued or running.
+	inQuickCheck bool
+	// recordingBaseline is set while a reconcile is running that uses no cached responses, and so can produce a baseline.
+	recordingBaseline bool
 }
 
-// A check is one cluster's part in a scheduled check.
-type check struct {
-	member *member
-	name   string
+// A clusterCheck is one cluster's part of a scheduled drift check, with a copy of its checkState from the start of the check.
+type clusterCheck struct {
+	cluster *managedCluster
+	name    string
 	checkState
-	// full and rotates say what is due.
-	full, rotates bool
+	// needsFullCheck is set if a full reconcile is due.
+	needsFullCheck bool
+	// needsReread is set if it is this cluster's turn to reread the resources that AWS cannot list for a whole account.
+	needsReread bool
 }
 
-// assignFleets tells each cluster whether it is checked through an inventory, and returns those that are. It needs the lock.
-func (s *controller) assignFleets() map[*inventory.Account][]check {
-	all := map[*inventory.Account][]check{}
+// assignFleets groups the clusters by AWS account and region, sets the fleet of each cluster, and returns the fleets. Clusters
+// with their own drift schedule, and groups smaller than minFleetSize, are in no fleet. The caller must hold s.mu.
+func (s *controller) assignFleets() map[*inventory.Account][]clusterCheck {
+	all := map[*inventory.Account][]clusterCheck{}
 	for name, m := range s.clusters {
-		if m.fleet = nil; s.cfg.Fleet.Inventory != nil && m.want.Policy.DriftSchedule == "" {
+		m.fleet = nil
+		if s.cfg.Fleet.Inventory != nil && m.want.Policy.DriftSchedule == "" {
 			account := s.cfg.Fleet.Inventory(m.want)
-			all[account] = append(all[account], check{member: m, name: name, checkState: m.checks})
+			all[account] = append(all[account], clusterCheck{cluster: m, name: name, checkState: m.checks})
 		}
 	}
-	maps.DeleteFunc(all, func(_ *inventory.Account, fleet []check) bool { return len(fleet) < minFleet })
+	maps.DeleteFunc(all, func(_ *inventory.Account, fleet []clusterCheck) bool { return len(fleet) < minFleetSize })
 	for account, fleet := range all {
 		for _, c := range fleet {
-			c.member.fleet = account
+			c.cluster.fleet = account
 		}
 	}
 	return all
 }
 
-// checkAll starts the scheduled check of all clusters that have no schedule of their own.
+// checkAll starts the scheduled drift check of all clusters that have no drift schedule of their own.
 func (s *controller) checkAll(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,53 +113,56 @@ func (s *controller) checkAll(ctx context.Context) {
 	}
 }
 
-// checkFleet reconciles at once the clusters that have changed in AWS, and spreads the checks of the others over the interval.
-func (s *controller) checkFleet(ctx context.Context, account *inventory.Account, fleet []check) {
+// checkFleet lists an account, and immediately reconciles the clusters that have changed in AWS. It spreads the checks of the
+// other clusters over the drift interval.
+func (s *controller) checkFleet(ctx context.Context, account *inventory.Account, fleet []clusterCheck) {
 	began := time.Now()
 	interval := s.cfg.Schedule.DriftInterval()
-	markDue(fleet, began, interval, s.cfg.Fleet.FullCheck, func(c *check) (time.Time, *bool) { return c.reconciled, &c.full })
-	markDue(fleet, began, interval, s.cfg.Fleet.Rotation, func(c *check) (time.Time, *bool) { return c.reread, &c.rotates })
-	slices.SortFunc(fleet, func(a, b check) int { return cmp.Compare(a.name, b.name) })
+	markDue(fleet, began, interval, s.cfg.Fleet.FullCheck, func(c *clusterCheck) (time.Time, *bool) { return c.lastReconcile, &c.needsFullCheck })
+	markDue(fleet, began, interval, s.cfg.Fleet.Rotation, func(c *clusterCheck) (time.Time, *bool) { return c.lastReread, &c.needsReread })
+	slices.SortFunc(fleet, func(a, b clusterCheck) int { return cmp.Compare(a.name, b.name) })
 	total := len(fleet)
-	listable := slices.ContainsFunc(fleet, func(c check) bool { return c.baseline != nil })
-	fleet = s.startChanged(ctx, fleet, account.Compare, func(check) bool { return true })
-	fleet = s.startChanged(ctx, fleet, account.CompareRotating, func(c check) bool { return c.rotates })
-	if listable {
+	hasBaseline := slices.ContainsFunc(fleet, func(c clusterCheck) bool { return c.baseline != nil })
+	fleet = s.reconcileChanged(ctx, fleet, account.Compare, func(clusterCheck) bool { return true })
+	fleet = s.reconcileChanged(ctx, fleet, account.CompareRotating, func(c clusterCheck) bool { return c.needsReread })
+	if hasBaseline {
 		s.cfg.Log.Info("listed the account", "clusters", total, "changed", total-len(fleet), "took", time.Since(began).Round(time.Millisecond))
 	}
 
 	rotation := account.NewRotation()
-	listed := time.Now()
-	spread := min(interval*4/5, maxSpread) - listed.Sub(began)
+	listedAt := time.Now()
+	spread := min(interval*4/5, maxSpread) - listedAt.Sub(began)
 	for i, c := range fleet {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(time.Until(listed.Add(spread * time.Duration(i) / time.Duration(len(fleet))))):
+		case <-time.After(time.Until(listedAt.Add(spread * time.Duration(i) / time.Duration(len(fleet))))):
 		}
 		s.startCheck(ctx, c, rotation, began)
 	}
 }
 
-// markDue marks the clusters that would otherwise go for longer than period, and enough of the oldest others that each check does
-// an equal share.
-func markDue(fleet []check, now time.Time, interval, period time.Duration, of func(*check) (last time.Time, due *bool)) {
-	slices.SortFunc(fleet, func(a, b check) int {
-		x, _ := of(&a)
-		y, _ := of(&b)
-		return cmp.Or(x.Compare(y), cmp.Compare(a.name, b.name))
+// markDue chooses the clusters that are due for a task which each of them needs once per period. It marks those that would
+// otherwise exceed the period, and enough of the oldest others that each check does an equal share. Clusters without a baseline
+// are skipped. fields returns when a cluster last had the task, and the flag to set.
+func markDue(fleet []clusterCheck, now time.Time, interval, period time.Duration, fields func(*clusterCheck) (last time.Time, due *bool)) {
+	slices.SortFunc(fleet, func(a, b clusterCheck) int {
+		lastA, _ := fields(&a)
+		lastB, _ := fields(&b)
+		return cmp.Or(lastA.Compare(lastB), cmp.Compare(a.name, b.name))
 	})
 	share := int(float64(len(fleet)) * interval.Seconds() / period.Seconds())
 	for i := range fleet {
-		if last, due := of(&fleet[i]); fleet[i].baseline != nil {
+		if last, due := fields(&fleet[i]); fleet[i].baseline != nil {
 			*due = share > 0 || now.Sub(last) >= period-interval/2
 			share--
 		}
 	}
 }
 
-// startChanged compares the selected clusters with their baselines, reconciles those that differ, and returns all others.
-func (s *controller) startChanged(ctx context.Context, fleet []check, compare func(context.Context, []*inventory.Baseline) (map[*inventory.Baseline]string, error), selected func(check) bool) []check {
+// reconcileChanged compares the selected clusters with their baselines, and queues a reconcile of those that differ. It returns
+// the remaining clusters.
+func (s *controller) reconcileChanged(ctx context.Context, fleet []clusterCheck, compare func(context.Context, []*inventory.Baseline) (map[*inventory.Baseline]string, error), selected func(clusterCheck) bool) []clusterCheck {
 	var baselines []*inventory.Baseline
 	for _, c := range fleet {
 		if c.baseline != nil && selected(c) {
@@ -162,7 +173,7 @@ func (s *controller) startChanged(ctx context.Context, fleet []check, compare fu
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("cannot list the account, so its clusters are reconciled one by one", "error", apply.ReasonOf(err).String())
 	}
-	return slices.DeleteFunc(fleet, func(c check) bool {
+	return slices.DeleteFunc(fleet, func(c clusterCheck) bool {
 		if c.baseline == nil || changed[c.baseline.AWS] == "" {
 			return false
 		}
@@ -175,46 +186,47 @@ func (s *controller) startChanged(ctx context.Context, fleet []check, compare fu
 	})
 }
 
-// requestReconcile reconciles a cluster, unless that has happened since its check began.
-func (s *controller) requestReconcile(ctx context.Context, c check, p queue.Priority, why string) {
+// requestReconcile queues a reconcile of a cluster, unless its baseline was replaced or dropped since its check began.
+func (s *controller) requestReconcile(ctx context.Context, c clusterCheck, p queue.Priority, why string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if ctx.Err() == nil && c.member.checks.baseline == c.baseline {
+	if ctx.Err() == nil && c.cluster.checks.baseline == c.baseline {
 		s.cfg.Log.Info("a check needs a reconcile", "cluster", c.name, "reason", why)
-		s.enqueue(ctx, c.member, schedule.Drift, p)
+		s.enqueue(ctx, c.cluster, schedule.Drift, p)
 	}
 }
 
-// startCheck queues a quick check, or a reconcile if one is due.
-func (s *controller) startCheck(ctx context.Context, c check, rotation *inventory.Rotation, began time.Time) {
+// startCheck queues a quick check of a cluster, or a full reconcile if one is due or there is no baseline.
+func (s *controller) startCheck(ctx context.Context, c clusterCheck, rotation *inventory.Rotation, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := c.member
+	m := c.cluster
 	switch want := m.want; {
-	case m.checks.baseline != c.baseline, m.checks.probing: // it was reconciled since the account was listed, or is still being probed
-	case m.checks.recording: // another reconcile would discard its baseline, so a slow cluster would never get one
-	case c.baseline == nil, c.full:
+	case m.checks.baseline != c.baseline, m.checks.inQuickCheck: // it was reconciled since the account was listed, or is still being probed
+	case m.checks.recordingBaseline: // another reconcile would discard its baseline, so a slow cluster would never get one
+	case c.baseline == nil, c.needsFullCheck:
 		s.enqueue(ctx, m, schedule.Drift, m.priorityFor(schedule.Drift))
 	default:
-		m.checks.probing = true
+		m.checks.inQuickCheck = true
 		s.tasks.Add(1)
 		s.cfg.Fleet.Probes.Add(ctx, m, queue.Check, func(job context.Context) {
 			defer s.tasks.Done()
 			s.quickCheck(ctx, job, c, want, rotation, began)
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			m.checks.probing = false
+			m.checks.inQuickCheck = false
 		})
 	}
 }
 
-// quickCheck sends its requests with the context of its job. What it starts gets that of the controller.
-func (s *controller) quickCheck(ctx, job context.Context, c check, want desired.Cluster, rotation *inventory.Rotation, round time.Time) {
+// quickCheck checks one cluster against its baseline. It queues a reconcile if anything has changed, and otherwise reports the
+// cluster as up to date. Requests use jobCtx, the context of the queue's job. Queued reconciles use ctx, the controller's.
+func (s *controller) quickCheck(ctx, jobCtx context.Context, c clusterCheck, want desired.Cluster, rotation *inventory.Rotation, checkBegan time.Time) {
 	if ctx.Err() != nil {
 		return
 	}
 	began := time.Now()
-	result, err := s.cfg.Fleet.QuickCheck(job, want, c.baseline)
+	result, err := s.cfg.Fleet.QuickCheck(jobCtx, want, c.baseline)
 	switch {
 	case errors.Is(err, apply.ErrUnreachable):
 		s.requestReconcile(ctx, c, queue.Unreachable, apply.ErrUnreachable.Error())
@@ -223,35 +235,37 @@ func (s *controller) quickCheck(ctx, job context.Context, c check, want desired.
 		s.requestReconcile(ctx, c, queue.Rollout, err.Error())
 		return
 	}
-	if result.Reread = c.rotates; c.rotates {
-		if operation := rotation.Reread(job, c.baseline.AWS); operation != "" {
+	result.Reread = c.needsReread
+	if c.needsReread {
+		if operation := rotation.Reread(jobCtx, c.baseline.AWS); operation != "" {
 			s.requestReconcile(ctx, c, queue.Check, "a change in the response to "+operation)
 			return
 		}
 	}
-	m := c.member
+	m := c.cluster
 	s.mu.Lock()
 	head := s.head
 	text := m.status.text
-	current := ctx.Err() == nil && m.checks.baseline == c.baseline && s.clusters[c.name] == m && !m.running
-	if current && (m.status.due || m.status.apply != commitstatus.Success) { // a commit changed its rules, and needs a status
+	notReconciledSince := m.checks.baseline == c.baseline && !m.running
+	current := ctx.Err() == nil && notReconciledSince && s.clusters[c.name] == m
+	if current && (m.status.needsPost || m.status.apply != commitstatus.Success) { // a commit changed its rules, and needs a status
 		s.enqueue(ctx, m, schedule.Drift, queue.Check)
 		current = false
 	}
-	if current && c.rotates {
-		m.checks.reread = round
+	if current && c.needsReread {
+		m.checks.lastReread = checkBegan
 	}
 	if current {
-		m.turn <- struct{}{} // it is free, because no reconcile is running or queued
+		m.exclusive <- struct{}{} // this cannot block, because no reconcile is running or queued
 	}
 	s.mu.Unlock()
 	if !current {
 		return
 	}
-	defer func() { <-m.turn }()
+	defer func() { <-m.exclusive }()
 	s.cfg.Fleet.OnQuickCheck(ctx, want, head.Hash, result, time.Since(began))
 	s.reportDrift(ctx, m, head.Hash, want, result)
-	s.followMaintenance(m, want, result)
+	s.trackMaintenance(m, want, result)
 	s.recordProgress(ctx, head, want, result)
 	s.cfg.Log.Info("reconciled", "cluster", c.name, "commit", head.Hash, "trigger", schedule.Drift, "mode", result.Mode, "state", commitstatus.Success,
 		"changes", 0, "text", text, "code", "", "health", result.Status.Health.State, "sync", result.Status.Sync, "quick", true)

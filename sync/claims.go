@@ -10,38 +10,38 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Claims says which of several repositories owns which cluster name: the one that described it first, until it stops
-// describing it. Claims are saved, so that a repository that cannot be
-// reached after a restart does not lose its clusters to one that can.
+// Claims records which of several repositories owns each cluster name. The repository that describes a cluster first owns it
+// until it stops describing it. Claims are saved, so that a repository that is unreachable after a restart does not lose its
+// clusters to another repository.
 type Claims struct {
 	doc *state.Document
 
-	mu sync.Mutex
-	of map[string][]string // clusters by repository, sorted
-	// wake is called when another repository's claims change.
+	mu           sync.Mutex
+	byRepository map[string][]string // sorted cluster names
+	// wake has a callback for each repository. It is called when the claims of another repository change.
 	wake map[string]func()
 }
 
-// OpenClaims reads what was claimed before by those repositories that are still watched.
+// OpenClaims loads the saved claims, and drops those of repositories that are no longer watched.
 func OpenClaims(doc *state.Document, repositories []string) (*Claims, error) {
-	c := &Claims{doc: doc, of: map[string][]string{}, wake: map[string]func(){}}
-	if err := doc.Load(&c.of); err != nil {
+	c := &Claims{doc: doc, byRepository: map[string][]string{}, wake: map[string]func(){}}
+	if err := doc.Load(&c.byRepository); err != nil {
 		return nil, fmt.Errorf("claims of clusters: %w", err)
 	}
-	maps.DeleteFunc(c.of, func(repository string, _ []string) bool { return !slices.Contains(repositories, repository) })
+	maps.DeleteFunc(c.byRepository, func(repository string, _ []string) bool { return !slices.Contains(repositories, repository) })
 	return c, nil
 }
 
-// Claimant is one repository among the Claims; nil has no rivals.
+// Claimant is one repository's access to the [Claims]. A nil Claimant never has a conflict.
 type Claimant struct {
-	claims     *Claims
-	repository string
-	described  []string            // sorted
-	rivals     map[string][]string // as of the last claim
+	claims      *Claims
+	repository  string
+	clusters    []string            // the sorted names of the clusters that the repository describes
+	otherOwners map[string][]string // other repositories by cluster name, as of the last updateClaims
 }
 
-// Claimant is the repository of that name; wake is called, and must not wait, when a check of it is due
-// because a rival came or went.
+// Claimant registers the named repository. wake is called when the claims of another repository change, so that this repository
+// can be polled again. wake must not block.
 func (c *Claims) Claimant(repository string, wake func()) *Claimant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -49,28 +49,29 @@ func (c *Claims) Claimant(repository string, wake func()) *Claimant {
 	return &Claimant{claims: c, repository: repository}
 }
 
-// claim says which clusters the repository describes, and returns the owners of those that it does not get. Nothing is
-// given up while keep is set, as some of what the repository holds cannot be read.
-func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]string, err error) {
+// updateClaims claims the clusters that the repository describes, and releases the others. It returns the owners of the clusters
+// that it could not claim, by cluster name. With keepExisting nothing is released; that is for a repository with unreadable
+// manifests, which may still describe a cluster.
+func (c *Claimant) updateClaims(clusters []string, keepExisting bool) (owners map[string][]string, err error) {
 	if c == nil {
 		return nil, nil
 	}
 	all := c.claims
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	before := all.of[c.repository]
-	c.described = slices.Sorted(slices.Values(clusters))
-	c.rivals = all.findOtherClaimants(c)
-	now := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return len(c.rivals[name]) > 0 })
-	if keep {
-		now = append(now, before...)
+	before := all.byRepository[c.repository]
+	c.clusters = slices.Sorted(slices.Values(clusters))
+	c.otherOwners = all.findOtherClaimants(c)
+	claimed := slices.DeleteFunc(slices.Clone(clusters), func(name string) bool { return len(c.otherOwners[name]) > 0 })
+	if keepExisting {
+		claimed = append(claimed, before...)
 	}
-	slices.Sort(now)
-	now = slices.Compact(now)
-	if !slices.Equal(before, now) {
-		all.of[c.repository] = now
-		if err := all.doc.Save(all.of); err != nil {
-			all.of[c.repository] = before
+	slices.Sort(claimed)
+	claimed = slices.Compact(claimed)
+	if !slices.Equal(before, claimed) {
+		all.byRepository[c.repository] = claimed
+		if err := all.doc.Save(all.byRepository); err != nil {
+			all.byRepository[c.repository] = before
 			return nil, fmt.Errorf("claims of clusters: %w", err)
 		}
 		for other, wake := range all.wake {
@@ -79,42 +80,46 @@ func (c *Claimant) claim(clusters []string, keep bool) (rivals map[string][]stri
 			}
 		}
 	}
-	return c.rivals, nil
+	return c.otherOwners, nil
 }
 
-// disputed reports that a rival came or went since the last claim.
-func (c *Claimant) disputed() bool {
+// hasStaleClaims reports whether another repository has claimed or released one of this repository's clusters since the last call
+// of updateClaims.
+func (c *Claimant) hasStaleClaims() bool {
 	if c == nil {
 		return false
 	}
 	c.claims.mu.Lock()
 	defer c.claims.mu.Unlock()
-	return !maps.EqualFunc(c.claims.findOtherClaimants(c), c.rivals, slices.Equal)
+	return !maps.EqualFunc(c.claims.findOtherClaimants(c), c.otherOwners, slices.Equal)
 }
 
-// isTaken reports that another repository owns the cluster.
-func (c *Claimant) isTaken(cluster string) bool {
+// isOwnedElsewhere reports whether another repository owns the cluster. This repository's own pinned refs do not count.
+func (c *Claimant) isOwnedElsewhere(cluster string) bool {
 	if c == nil {
 		return false
 	}
 	c.claims.mu.Lock()
 	defer c.claims.mu.Unlock()
-	for other, clusters := range c.claims.of {
-		if other != c.repository && !strings.HasPrefix(other, c.repository+" at ") && slices.Contains(clusters, cluster) { // not one of its own pins
+	for other, clusters := range c.claims.byRepository {
+		isOwnRef := other == c.repository || strings.HasPrefix(other, c.repository+" at ")
+		if !isOwnRef && slices.Contains(clusters, cluster) {
 			return true
 		}
 	}
 	return false
 }
 
-func (c *Claims) findOtherClaimants(of *Claimant) map[string][]string {
-	rivals := map[string][]string{}
-	for _, other := range slices.Sorted(maps.Keys(c.of)) {
-		for _, cluster := range c.of[other] {
-			if _, described := slices.BinarySearch(of.described, cluster); described && other != of.repository {
-				rivals[cluster] = append(rivals[cluster], other)
+// findOtherClaimants returns the other repositories that have claimed the claimant's clusters, by cluster name. The caller must
+// hold c.mu.
+func (c *Claims) findOtherClaimants(claimant *Claimant) map[string][]string {
+	owners := map[string][]string{}
+	for _, other := range slices.Sorted(maps.Keys(c.byRepository)) {
+		for _, cluster := range c.byRepository[other] {
+			if _, described := slices.BinarySearch(claimant.clusters, cluster); described && other != claimant.repository {
+				owners[cluster] = append(owners[cluster], other)
 			}
 		}
 	}
-	return rivals
+	return owners
 }

@@ -82,7 +82,7 @@ func TestARepositoryThatCannotBeReachedAfterARestartKeepsItsClusters(t *testing.
 		file := filepath.Join(t.TempDir(), "claims.json")
 		before := openClaims(t, file, "blue", "green", "gone")
 		for _, name := range []string{"blue", "gone"} {
-			if _, err := before.Claimant(name, nil).claim([]string{name + ".example.com"}, false); err != nil {
+			if _, err := before.Claimant(name, nil).updateClaims([]string{name + ".example.com"}, false); err != nil {
 				t.Fatal(err)
 			}
 		}

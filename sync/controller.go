@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,167 +28,181 @@ import (
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// Repository is where the manifests come from; gitrepo.Repo is one.
+// Repository is the source of the manifests. [gitrepo.Repo] implements it.
 type Repository interface {
 	Head(ctx context.Context) (gitrepo.Commit, error)
 	Units(commit, dir string) (gitrepo.Listing, error)
 }
 
-// controllerConfig is what a controller works with.
+// controllerConfig holds the dependencies and callbacks of a controller.
 type controllerConfig struct {
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
 	// Shard is set if other services may manage the rest of the repository.
 	Shard *promotion.Shard
-	// Own, if set, says which clusters are run from this branch; the others are not its business.
+	// Own, if set, reports whether a cluster is managed from this ref. The controller ignores the other clusters.
 	Own func(cluster string) bool
-	// Claimant, if set, is this repository among others of the same service.
+	// Claimant is set if the service watches several repositories. It decides which of them owns a cluster name.
 	Claimant *Claimant
 	Poster   commitstatus.Poster
-	// Pending are the statuses that were posted and never ended, of all commits.
+	// Pending returns the statuses that are still pending, on all commits.
 	Pending func() []commitstatus.Status
-	// Statuses are the last ones of each context on a commit.
+	// Statuses returns the latest status of each context on a commit.
 	Statuses func(commit string) []commitstatus.Status
-	// Title names the ref among those of the service; empty for the only one.
+	// Title names the ref among the refs of the service. It is empty if there is only one.
 	Title string
-	// Auditor, if set, is told what every reconcile came to.
+	// Auditor, if set, records the outcome of each reconcile.
 	Auditor audit.Recorder
-	// Signatures, if set, decide which commits are applied at all.
+	// Signatures, if set, decides whether a commit may be applied at all.
 	Signatures *signature.Verifier
-	// Promotion knows the rules of the repository; Run asks it for approval.
+	// Promotion evaluates the rules of the repository. Each reconcile asks it for approval.
 	Promotion *promotion.Promotion
 	Schedule  *schedule.Schedule
 	// Inventory stores the clusters that were accepted from this ref.
 	Inventory document
-	// Run does one reconcile.
+	// Run performs one reconcile.
 	Run func(context.Context, task) reconcile.Result
-	// Judge, if set, says what else is wrong with manifests that have an error.
+	// Judge, if set, finds further problems in manifests that already have an error.
 	Judge desired.Judge
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields of manifests that kops does not know.
 	Schema desired.SchemaFunc
-	// Plan plans for a cluster without changing anything; [reconcile.Planner.Plan] does.
+	// Plan computes the plan for a cluster without changing anything, like [reconcile.Planner.Plan].
 	Plan func(ctx context.Context, c desired.Cluster) (reconcile.Planned, error)
-	// Queue runs the reconciles, and may be shared.
+	// Queue runs the reconciles. Several controllers may share it.
 	Queue *queue.Queue
 	Fleet fleetConfig
 	Log   *slog.Logger
-	// OnResult hears the end of every reconcile with what brought it about. It
-	// may be called from several goroutines.
+	// OnResult is called after every reconcile, with its trigger. It may be called from several goroutines.
 	OnResult func(reason schedule.Reason, c desired.Cluster, r reconcile.Result)
-	// OnTurn hears of each turn of the loop, and OnPoll how each poll of the repository ended.
+	// OnTurn is called before each poll of the repository, as a sign of life. OnPoll is called with the result of the poll.
 	OnTurn func()
 	OnPoll func(commit string, err error)
-	// OnHead hears which commit counts from now on, with its manifests by path, and the clusters that are reconciled.
+	// OnHead is called when a commit is accepted or the set of clusters changes. It gets the head, its manifests by path, and the
+	// names of the managed clusters.
 	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
 	// OnRemoved is called when a cluster is no longer managed. It must not call the controller.
 	OnRemoved func(cluster string)
-	// Leads is asked before each poll of the repository. Nothing is checked and nothing said while it is false.
+	// Leads is called before each poll of the repository. While it returns false, the repository is not polled.
 	Leads func(context.Context) bool
 }
 
-// A controller is the loop around the reconciles of one ref. It keeps in memory only what a restart finds
-// again: which manifests were read at which commit.
+// A controller polls one ref and reconciles its clusters. It keeps in memory only what can be rebuilt after a restart, such as
+// which manifests were read at which commit.
 type controller struct {
 	cfg       controllerConfig
 	manifests *manifests.Reader
-	// everything reads the whole repository, for a shard.
-	everything *manifests.Reader
-	tasks      sync.WaitGroup
+	// repoManifests reads the manifests of the whole repository. A shard needs it for the clusters outside its folder.
+	repoManifests *manifests.Reader
+	tasks         sync.WaitGroup
 
-	mu        sync.Mutex
-	head      gitrepo.Commit
-	refused   string                       // the head of the branch, if it is not applied
-	units     map[string]manifests.Unit    // by path
-	clusters  map[string]*member           // by name
-	inventory map[string]inventoryEntry    // by name
-	foreign   map[string]promotion.Cluster // those of other shards, by name
-	removing  map[string]bool              // the clusters whose manifests are gone, until that has been posted
-	checking  map[*inventory.Account]bool  // the fleets whose scheduled check has not ended
+	mu          sync.Mutex
+	head        gitrepo.Commit
+	refusedHead string                       // the last tip of the branch that was refused for its signatures
+	units       map[string]manifests.Unit    // by path
+	clusters    map[string]*managedCluster   // by name
+	inventory   map[string]inventoryEntry    // by name
+	foreign     map[string]promotion.Cluster // the clusters of other shards, by name
+	removing    map[string]bool              // the clusters whose removal has not been posted yet
+	checking    map[*inventory.Account]bool  // the fleets whose scheduled check has not ended
 
-	// rollUpMu is taken before mu. rollUp is the one that was posted last.
+	// rollUpMu guards rollUp, the roll-up status that was posted last. It is locked before mu.
 	rollUpMu sync.Mutex
 	rollUp   commitstatus.Status
-	// rollUpStale says that a reconcile has changed what the roll-ups are made from.
+	// rollUpStale is set when a reconcile has changed a state that a roll-up summarizes.
 	rollUpStale atomic.Bool
-	digests     commitDigests
+	digests     digestCache
 }
 
-// A task is one reconcile of one cluster.
+// A task is the input of one reconcile of one cluster.
 type task struct {
 	cluster desired.Cluster
 	commit  string
-	// skip, if set, is why there are no manifests to plan.
-	skip error
-	// accepted is where the cluster was last accepted; zero if it never was.
+	// skipErr, if set, is why there are no manifests to plan.
+	skipErr error
+	// accepted is the region and state store with which the cluster was last accepted; zero if it never was.
 	accepted leader.Location
-	// memo and waited are those of [reconcile.Request].
+	// memo and waited are [reconcile.Request.Memo] and [reconcile.Request.Waited].
 	memo   *reconcile.Memo
 	waited bool
-	// files and touches are the member's when the reconcile began.
-	files   string
-	touches int
+	// filesHash and generation are copied from the managedCluster when the reconcile begins.
+	filesHash  string
+	generation int
 	// etcdCompacted is [reconcile.Request.EtcdCompacted].
 	etcdCompacted map[string]int64
 	// fleet is [reconcile.Request.Inventory].
 	fleet *inventory.Account
 }
 
-// member is a cluster that the head of the branch asks for.
-type member struct {
+// A managedCluster is the controller's state for one cluster.
+type managedCluster struct {
 	want desired.Cluster
-	unit string
-	// files is the hash of the unit.
-	files  string
-	status clusterStatus
-	// supersededBy is the last commit for which earlier pending ones were ended. Only the running reconcile touches it.
-	supersededBy string
-	// skip, if set, is why the cluster has no valid manifests. want then only says where it is.
-	skip error
-	// running is set while a reconcile is queued or runs. next is the reason of the one that is queued, and priority its priority.
-	running  bool
-	next     schedule.Reason
-	priority queue.Priority
-	// started and startedAt are the same for a reconcile that got a worker at once, until its goroutine runs.
-	started   schedule.Reason
-	startedAt queue.Priority
-	// turn has a value while a reconcile runs, or a quick check reports.
-	turn chan struct{}
-	// retry is the priority of its next retry. unreachable counts the reconciles in a row that could not reach it.
-	retry       queue.Priority
-	unreachable int
-	// fleet is nil unless it is checked through an inventory.
+	// unit is the path of the cluster's manifests, and filesHash is their hash.
+	unit      string
+	filesHash string
+	status    clusterStatus
+	// skipErr, if set, is why the cluster has no valid manifests. want then has only its location and drift schedule.
+	skipErr error
+
+	// running is set while a reconcile is queued or running.
+	running bool
+	// queuedReason and queuedPriority describe the queued reconcile. queuedReason is empty if there is none.
+	queuedReason   schedule.Reason
+	queuedPriority queue.Priority
+	// startedReason and startedPriority describe a reconcile that got a worker immediately, until its goroutine runs.
+	startedReason   schedule.Reason
+	startedPriority queue.Priority
+	// exclusive is a semaphore. It has a value while a reconcile runs or a quick check reports its result.
+	exclusive chan struct{}
+	// retryPriority is the priority of the next retry.
+	retryPriority queue.Priority
+	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
+	unreachableCount int
+	// fleet is the inventory of the cluster's account. It is nil unless the cluster is checked as part of a fleet.
 	fleet  *inventory.Account
 	checks checkState
-	// wait is what its last reconcile waited for; only the reconcile that runs has it in hand.
-	wait wait
-	// memo is that of its last result. Only the running reconcile touches it.
+
+	// The remaining fields are not guarded by controller.mu. Only the running reconcile or quick check uses them.
+
+	// wait is what the last reconcile waited for.
+	wait waitState
+	// memo comes from the result of the last reconcile.
 	memo *reconcile.Memo
-	// noDriftCommit is the commit whose last drift status is "no drift". Only the running reconcile touches it.
+	// supersededBy is the last commit for which the pending statuses of earlier commits were ended.
+	supersededBy string
+	// noDriftCommit is the commit whose last drift status is "no drift".
 	noDriftCommit string
-	// changes is what the audit log said last of the commit changesOf. Only the reconcile at work touches the two.
-	changesOf, changes string
-	// succeeded is the commit whose last status is a success. Only the running reconcile touches it.
-	succeeded string
-	// unobserved counts the reconciles that could not observe it since its manifests were removed.
-	unobserved int
-	// observed says that a reconcile was made since the service started. Only the reconcile at work touches it.
-	observed bool
-	// forecast, etcdCompacted and postponed are for followMaintenance. Only the running reconcile touches them.
+	// changeSummary caches the result of summarizeChanges for changeSummaryCommit.
+	changeSummaryCommit, changeSummary string
+	// succeededCommit is the commit whose last status is a success.
+	succeededCommit string
+	// failedObservations counts the reconciles that could not observe the cluster since its manifests were removed.
+	failedObservations int
+	// hasReconciled is set once the cluster has been reconciled since the service started.
+	hasReconciled bool
+	// lastStatusFinal is set if the last reconcile ended with a status other than pending.
+	lastStatusFinal bool
+	// forecast, etcdCompacted and postponed track etcd maintenance; see trackMaintenance.
 	forecast      etcdForecast
 	etcdCompacted map[string]int64
 	postponed     condition.Condition
-	// final is set if the last reconcile ended in a status that is not pending.
-	final bool
 }
 
 func newController(cfg controllerConfig) *controller {
-	s := &controller{cfg: cfg, manifests: &manifests.Reader{Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema, Parallel: runtime.GOMAXPROCS(0)}, clusters: map[string]*member{}, inventory: map[string]inventoryEntry{}, removing: map[string]bool{}}
-	s.manifests.Owner = s.ownerUnit
-	s.checking = map[*inventory.Account]bool{}
-	s.everything = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
+	s := &controller{
+		cfg:       cfg,
+		clusters:  map[string]*managedCluster{},
+		inventory: map[string]inventoryEntry{},
+		removing:  map[string]bool{},
+		checking:  map[*inventory.Account]bool{},
+	}
+	s.manifests = &manifests.Reader{
+		Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
+		Owner: s.ownerUnit, Parallel: runtime.GOMAXPROCS(0),
+	}
+	s.repoManifests = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
 	s.loadInventory()
 	return s
 }
@@ -201,7 +214,7 @@ func (s *controller) Run(ctx context.Context) {
 	s.tasks.Go(func() {
 		for reason := range polls {
 			s.cfg.OnTurn()
-			s.pollAndStart(ctx, reason)
+			s.pollAndEnqueue(ctx, reason)
 		}
 	})
 	for trigger := range s.cfg.Schedule.Triggers(ctx) {
@@ -209,13 +222,13 @@ func (s *controller) Run(ctx context.Context) {
 		case schedule.Poll, schedule.Webhook:
 			select {
 			case polls <- trigger.Reason:
-			default: // one is due already
+			default: // a poll is already queued
 			}
 		default:
 			if trigger.Cluster == "" {
 				s.checkAll(ctx)
 			} else {
-				s.start(ctx, trigger.Cluster, trigger.Reason)
+				s.enqueueByName(ctx, trigger.Cluster, trigger.Reason)
 			}
 		}
 	}
@@ -223,27 +236,28 @@ func (s *controller) Run(ctx context.Context) {
 	s.tasks.Wait()
 }
 
-// pollAndStart reconciles the clusters whose manifests changed. Until a commit could be read, it falls back on the inventory.
-func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
+// pollAndEnqueue polls the repository, and queues a reconcile of each cluster whose manifests have changed. As long as no commit
+// has been accepted, it manages the clusters of the saved inventory instead.
+func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason) {
 	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
 		return
 	}
 	s.flushAuditLog(ctx)
 	s.mu.Lock()
-	first := s.head.Hash == ""
+	isFirstPoll := s.head.Hash == ""
 	s.mu.Unlock()
 	changed, err := s.poll(ctx)
 	if ctx.Err() != nil {
 		return
 	}
-	changed = append(changed, s.withoutRepository(cmp.Or(err, errNoCommit))...)
+	changed = append(changed, s.fallBackToInventory(cmp.Or(err, errNoCommit))...)
 	s.mu.Lock()
 	if len(changed) > 0 {
 		s.assignFleets()
 	}
 	for _, name := range changed {
 		if m := s.clusters[name]; m != nil {
-			s.enqueue(ctx, m, reason, s.pollPriority(name, m, first))
+			s.enqueue(ctx, m, reason, s.pollPriority(name, m, isFirstPoll))
 		}
 	}
 	head := s.head.Hash
@@ -253,27 +267,28 @@ func (s *controller) pollAndStart(ctx context.Context, reason schedule.Reason) {
 
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
-// pollPriority is that of a push, except after a start: then every cluster is reconciled, and most have not changed. It needs the lock.
-func (s *controller) pollPriority(name string, m *member, first bool) queue.Priority {
+// pollPriority returns the priority of a reconcile that a poll triggers. That is normally the priority of a push. The first poll
+// after a start reconciles every cluster, so unchanged and unknown clusters only get that of a check. The caller must hold s.mu.
+func (s *controller) pollPriority(name string, m *managedCluster, isFirstPoll bool) queue.Priority {
 	switch entry, known := s.inventory[name]; {
 	case entry.InFlight:
 		return queue.Rollout
-	case first && (!known || entry.Files == m.files):
+	case isFirstPoll && (!known || entry.Files == m.filesHash):
 		return queue.Check
 	}
 	return queue.Push
 }
 
-// priorityFor is for a retry or a scheduled check. It needs the lock.
-func (m *member) priorityFor(reason schedule.Reason) queue.Priority {
+// priorityFor returns the priority of a retry or a drift check of the cluster. The caller must hold controller.mu.
+func (m *managedCluster) priorityFor(reason schedule.Reason) queue.Priority {
 	if reason == schedule.Drift {
-		return max(m.retry, queue.Check)
+		return max(m.retryPriority, queue.Check)
 	}
-	return m.retry
+	return m.retryPriority
 }
 
-// start queues a retry or a check of the cluster.
-func (s *controller) start(ctx context.Context, name string, reason schedule.Reason) {
+// enqueueByName queues a retry or a drift check of the named cluster. It ignores a cluster that is not managed.
+func (s *controller) enqueueByName(ctx context.Context, name string, reason schedule.Reason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if m, known := s.clusters[name]; known {
@@ -281,76 +296,88 @@ func (s *controller) start(ctx context.Context, name string, reason schedule.Rea
 	}
 }
 
-// enqueue merges a reconcile with one that is queued already. If one is running, this one follows it. It needs the lock.
-func (s *controller) enqueue(ctx context.Context, m *member, reason schedule.Reason, p queue.Priority) {
-	if m.turn == nil {
-		m.turn = make(chan struct{}, 1)
+// enqueue queues a reconcile of a cluster, and merges it with one that is already queued. If a reconcile is running, the new one
+// runs after it. The caller must hold s.mu.
+func (s *controller) enqueue(ctx context.Context, m *managedCluster, reason schedule.Reason, p queue.Priority) {
+	if m.exclusive == nil {
+		m.exclusive = make(chan struct{}, 1)
 	}
 	if !m.running {
 		m.running = true
 		s.tasks.Add(1)
 	}
-	if m.next == "" || p < m.priority {
-		m.priority = p
+	if m.queuedReason == "" || p < m.queuedPriority {
+		m.queuedPriority = p
 	}
 	// A retry may use cached responses, and a check does not report a new commit as pending, so neither replaces a stronger reason.
-	if weaker := []schedule.Reason{"", schedule.Retry}; slices.Contains(weaker, m.next) || reason != schedule.Retry && reason != schedule.Drift {
-		m.next = reason
+	queuedIsWeakest := m.queuedReason == "" || m.queuedReason == schedule.Retry
+	isFromPoll := reason != schedule.Retry && reason != schedule.Drift
+	if queuedIsWeakest || isFromPoll {
+		m.queuedReason = reason
 	}
 	m.checks.baseline = nil
-	if s.cfg.Queue.Add(ctx, m, p, func(ctx context.Context) { s.work(ctx, m) }) {
-		m.started = m.next
-		m.startedAt = m.priority
-		m.next = "" // or what comes next would be merged or not, by chance
+	if s.cfg.Queue.Add(ctx, m, p, func(ctx context.Context) { s.runQueued(ctx, m) }) {
+		m.startedReason = m.queuedReason
+		m.startedPriority = m.queuedPriority
+		m.queuedReason = "" // otherwise goroutine timing would decide whether the next request is merged with this one
 	}
 }
 
-// work runs the reconcile that is queued for a cluster.
-func (s *controller) work(ctx context.Context, m *member) {
+// runQueued runs the reconcile that is queued for a cluster. It is the job that enqueue adds to the queue.
+func (s *controller) runQueued(ctx context.Context, m *managedCluster) {
 	s.mu.Lock()
-	reason := m.started
-	priority := m.startedAt
-	if m.started = ""; reason == "" {
-		reason = m.next
-		priority = m.priority
-		m.next = ""
+	reason := m.startedReason
+	priority := m.startedPriority
+	m.startedReason = ""
+	if reason == "" {
+		reason = m.queuedReason
+		priority = m.queuedPriority
+		m.queuedReason = ""
 	}
 	s.mu.Unlock()
 	if reason == "" {
-		return // the job before this one took it
+		return // the previous job has already run this reconcile
 	}
-	if ctx.Err() == nil || priority == queue.Push && reason != schedule.Retry { // a commit that the shutdown leaves behind still gets a status
-		m.turn <- struct{}{}
-		s.reconcile(ctx, m, reason, priority)
-		<-m.turn
+	isForPush := priority == queue.Push && reason != schedule.Retry
+	if ctx.Err() == nil || isForPush { // a pushed commit gets a status even during a shutdown
+		m.exclusive <- struct{}{}
+		s.reconcileAndReport(ctx, m, reason, priority)
+		<-m.exclusive
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if m.running = m.next != ""; !m.running {
+	m.running = m.queuedReason != ""
+	if !m.running {
 		s.tasks.Done()
 	}
 }
 
-func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.Reason, priority queue.Priority) {
+// reconcileAndReport runs one reconcile of a cluster. It then posts the commit statuses, writes the audit log and schedules the
+// next reconcile.
+func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, reason schedule.Reason, priority queue.Priority) {
 	s.mu.Lock()
 	entry := s.inventory[m.want.Name]
 	head := s.head
 	began := time.Now()
-	t := task{cluster: m.want, commit: head.Hash, skip: m.skip, accepted: entry.Location, memo: m.memo, waited: reason == schedule.Retry, files: m.files, touches: m.status.touches}
-	if priority >= queue.Check && !m.checks.differs {
+	t := task{
+		cluster: m.want, commit: head.Hash, skipErr: m.skipErr, accepted: entry.Location, memo: m.memo,
+		waited: reason == schedule.Retry, filesHash: m.filesHash, generation: m.status.generation,
+	}
+	if priority >= queue.Check && !m.checks.planHadChanges {
 		t.fleet = m.fleet
 	}
-	m.checks.recording = t.fleet != nil && !t.waited
+	m.checks.recordingBaseline = t.fleet != nil && !t.waited
 	gone := s.clusters[m.want.Name] != m
 	s.mu.Unlock()
 	if gone {
-		return // its manifest was removed while it waited for its turn, and that is reported
+		return // the manifests were removed while the reconcile was queued; the poll reports that
 	}
 	want := t.cluster
 	t.etcdCompacted = m.etcdCompacted
-	if t.skip == nil && reason != schedule.Drift && reason != schedule.Retry && s.claimStatus(m, want.Name, t.commit, false) {
-		m.succeeded = ""
-		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.observed})
+	isFromPoll := reason != schedule.Drift && reason != schedule.Retry
+	if t.skipErr == nil && isFromPoll && s.shouldPostStatus(m, want.Name, t.commit, false) {
+		m.succeededCommit = ""
+		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(want.Name), State: commitstatus.Pending, Description: "observing AWS", First: !m.hasReconciled})
 	}
 	result := s.runRecovering(ctx, t)
 	m.memo = result.Memo
@@ -359,74 +386,91 @@ func (s *controller) reconcile(ctx context.Context, m *member, reason schedule.R
 	if ctx.Err() == nil || state == commitstatus.Success {
 		s.updateRollUp(ctx)
 	}
-	m.observed = true
-	m.final = state != commitstatus.Pending
-	head.Hash = cmp.Or(head.Hash, entry.Commit) // a repair is audited also without Git
-	s.audit(ctx, head, reason, want, result, began)
+	m.hasReconciled = true
+	m.lastStatusFinal = state != commitstatus.Pending
+	head.Hash = cmp.Or(head.Hash, entry.Commit) // so that a repair is audited even while Git is down
+	s.auditReconcile(ctx, head, reason, want, result, began)
 	s.scheduleNext(m, want.Name, result, began)
-	s.followMaintenance(m, want, result)
-	if t.skip == nil {
+	s.trackMaintenance(m, want, result)
+	if t.skipErr == nil {
 		s.recordProgress(ctx, head, want, result)
 	}
-	why := result.Status.SyncReason()
-	if result.Status.Sync == status.Failed { // a status may have no room for all of it
-		s.cfg.Log.Warn("a reconcile failed", "cluster", want.Name, "error", why.String())
+	s.logResult(ctx, want.Name, head.Hash, reason, result, state, text)
+	s.cfg.OnResult(reason, want, result)
+	if errors.Is(t.skipErr, errManifestGone) {
+		s.releaseRemoved(ctx, m, result)
 	}
-	if hint := result.Planned.OverrideHint(); hint != "" { // nor for this
-		s.cfg.Log.Warn("the preflight refused the plan", "cluster", want.Name, "reason", why.String(), "remedy", hint)
+}
+
+// logResult logs the end of a reconcile. Errors and override hints get lines of their own, because a commit status may be too
+// short for them.
+func (s *controller) logResult(ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string) {
+	why := result.Status.SyncReason()
+	if result.Status.Sync == status.Failed {
+		s.cfg.Log.Warn("a reconcile failed", "cluster", cluster, "error", why.String())
+	}
+	if hint := result.Planned.OverrideHint(); hint != "" {
+		s.cfg.Log.Warn("the preflight refused the plan", "cluster", cluster, "reason", why.String(), "remedy", hint)
 	}
 	code := why.Code
 	if wasCancelledByShutdown(ctx, result) {
 		code = condition.ServiceStopping
 	}
-	s.cfg.Log.Info("reconciled", "cluster", want.Name, "commit", head.Hash, "trigger", reason, "mode", result.Mode, "state", state,
+	s.cfg.Log.Info("reconciled", "cluster", cluster, "commit", commit, "trigger", reason, "mode", result.Mode, "state", state,
 		"changes", len(result.Planned.Plan.Changes), "text", text, "code", code, "health", result.Status.Health.State, "sync", result.Status.Sync)
-	s.cfg.OnResult(reason, want, result)
-	if errors.Is(t.skip, errManifestGone) {
-		s.releaseRemoved(ctx, m, result)
-	}
 }
 
-// reportResult posts the statuses of a reconcile, and returns that of the commit.
-func (s *controller) reportResult(ctx context.Context, m *member, t task, result reconcile.Result) (commitstatus.State, string) {
-	want := t.cluster
-	commit := t.commit
-	m.wait = m.wait.after(result.Status, time.Now())
+// reportResult posts the commit statuses of a reconcile. It returns the state and the text of the cluster's apply status.
+func (s *controller) reportResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result) (commitstatus.State, string) {
+	m.wait = m.wait.updated(result.Status, time.Now())
 	state, text := statustext.CommitStatus(result.Status, time.Since(m.wait.since))
 	if wasCancelledByShutdown(ctx, result) {
-		state, text = commitstatus.Pending, commitstatus.Describe(condition.Of(condition.ServiceStopping))
+		state = commitstatus.Pending
+		text = commitstatus.Describe(condition.Of(condition.ServiceStopping))
 	}
 	if s.reportShutdown(ctx, m, t, result, state, text) {
 		return state, text
 	}
 	s.mu.Lock()
-	gone := s.clusters[want.Name] != m || errors.Is(m.skip, errManifestGone)
-	moved := s.movedTo(want.Name)
+	gone := s.clusters[t.cluster.Name] != m || errors.Is(m.skipErr, errManifestGone)
+	moved := s.movedTo(t.cluster.Name)
 	s.mu.Unlock()
 	if state == commitstatus.Pending && moved != "" {
-		state, text = commitstatus.Success, describeMove(moved)
+		state = commitstatus.Success
+		text = describeMove(moved)
 	} else if state == commitstatus.Pending && gone {
-		state, text = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestGone))
+		state = commitstatus.Failure
+		text = commitstatus.Describe(condition.Of(condition.ManifestGone))
 	}
 	if result.Hold.Code == condition.NewerCommit {
-		return state, text // the next reconcile reports on that commit; this one keeps its status
+		return state, text // the next reconcile reports on the newer commit; this commit keeps its status
 	}
-	if t.skip != nil {
-		if commit != "" && !gone { // reportRemovedManifest says more
+	if t.skipErr != nil {
+		if t.commit != "" && !gone { // reportRemovedManifest posts the status of a removed cluster
 			s.reportApply(ctx, m, t, false, state, "", text)
 		}
 		return state, text
 	}
+	return state, s.reportPlannedResult(ctx, m, t, result, state, text)
+}
+
+// reportPlannedResult posts the apply and drift statuses of a cluster with valid manifests, and ends the pending statuses of
+// earlier commits. It returns text, prefixed with the summary of the applied changes.
+func (s *controller) reportPlannedResult(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) string {
+	want := t.cluster
+	commit := t.commit
 	paused := result.Status.Reconcile.Paused
-	if !s.claimApplyStatus(m, t, paused, state, text) {
-		m.changes = "" // the audit log is read only for a status
-	} else if state != commitstatus.Success || m.changesOf != commit || m.changes == "" { // a success that stands costs no request
-		m.changesOf, m.changes = commit, s.changes(ctx, want, state, commit)
+	if !s.shouldPostApplyStatus(m, t, paused, state, text) {
+		m.changeSummary = "" // no status is posted, so the audit log need not be read
+	} else if state != commitstatus.Success || m.changeSummaryCommit != commit || m.changeSummary == "" { // a repeated success reuses the summary
+		m.changeSummary = s.summarizeChanges(ctx, want, state, commit)
+		m.changeSummaryCommit = commit
 	}
-	if m.succeeded = ""; state == commitstatus.Success {
-		m.succeeded = commit
+	m.succeededCommit = ""
+	if state == commitstatus.Success {
+		m.succeededCommit = commit
 	}
-	s.reportApply(ctx, m, t, paused, state, m.changes, text)
+	s.reportApply(ctx, m, t, paused, state, m.changeSummary, text)
 	if state != commitstatus.Pending || m.supersededBy != commit {
 		m.supersededBy = commit
 		s.endPending(ctx, commit, want, state, text)
@@ -434,21 +478,22 @@ func (s *controller) reportResult(ctx context.Context, m *member, t task, result
 	if !result.Cached {
 		s.reportDrift(ctx, m, commit, want, result)
 	}
-	return state, m.changes + text
+	return m.changeSummary + text
 }
 
-// reportShutdown reports whether it has dealt with the result. A shutdown also fails probes and steps without an error of the
-// reconcile, and none of that replaces a result of the commit.
-func (s *controller) reportShutdown(ctx context.Context, m *member, t task, result reconcile.Result, state commitstatus.State, text string) bool {
+// reportShutdown handles the status of a reconcile that did not succeed while the service was shutting down. A shutdown makes
+// probes and steps fail, even without an error of the reconcile, and such a failure must not replace the commit's earlier result.
+// It returns false if the caller is to report the result as usual.
+func (s *controller) reportShutdown(ctx context.Context, m *managedCluster, t task, result reconcile.Result, state commitstatus.State, text string) bool {
 	switch {
 	case ctx.Err() == nil || state == commitstatus.Success || t.commit == "":
 		return false
-	case m.succeeded == t.commit:
+	case m.succeededCommit == t.commit:
 		return true
-	case !m.final && m.observed || result.Report.Acted():
+	case !m.lastStatusFinal && m.hasReconciled || result.Report.Acted():
 		return false
 	}
-	if s.claimStatus(m, t.cluster.Name, t.commit, false) { // the result may be from before a restart
+	if s.shouldPostStatus(m, t.cluster.Name, t.commit, false) { // First keeps a result that was posted before a restart
 		s.postStatus(ctx, commitstatus.Status{Commit: t.commit, Context: applyContext(t.cluster.Name), State: state, Description: text, First: true})
 	}
 	return true
@@ -459,7 +504,8 @@ func wasCancelledByShutdown(ctx context.Context, r reconcile.Result) bool {
 	return ctx.Err() != nil && errors.Is(r.Err, context.Canceled)
 }
 
-// runRecovering keeps a bug in one cluster's reconcile from ending the whole service.
+// runRecovering runs a reconcile and turns a panic into an error, so that a bug that affects one cluster does not crash the
+// service.
 func (s *controller) runRecovering(ctx context.Context, t task) (result reconcile.Result) {
 	defer func() {
 		if result.Status.Sync == "" {
@@ -470,38 +516,40 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 	return s.cfg.Run(ctx, t)
 }
 
-// scheduleNext says when the cluster is run next, by how this reconcile ended. What a person must
-// repair first is left to the next commit, or the next check for drift.
-func (s *controller) scheduleNext(m *member, cluster string, r reconcile.Result, began time.Time) {
+// scheduleNext schedules the cluster's next reconcile according to the result of this one, and saves the baseline for quick
+// checks. A problem that an operator must fix first is not retried before the next commit or drift check.
+func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile.Result, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m.checks.reconciled = began
-	m.checks.reread = began
-	m.checks.recording = false
-	if m.checks.differs = !r.Planned.Plan.Empty() || r.Planned.Drift != nil && len(r.Planned.Drift.Blocked) > 0; m.next == "" {
+	m.checks.lastReconcile = began
+	m.checks.lastReread = began
+	m.checks.recordingBaseline = false
+	hasBlockedDrift := r.Planned.Drift != nil && len(r.Planned.Drift.Blocked) > 0
+	m.checks.planHadChanges = !r.Planned.Plan.Empty() || hasBlockedDrift
+	if m.queuedReason == "" {
 		m.checks.baseline = r.Baseline
 	}
-	unreachable := m.unreachable
-	m.retry = queue.Push
-	m.unreachable = 0
+	unreachable := m.unreachableCount
+	m.retryPriority = queue.Push
+	m.unreachableCount = 0
 	switch next := r.Status.Reconcile; {
 	case r.Memo.Rolls():
-		m.retry = queue.Rollout
+		m.retryPriority = queue.Rollout
 		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
 	case next.Requeue == status.RequeueUnreachable:
-		m.retry = queue.Unreachable
-		m.unreachable = unreachable + 1
+		m.retryPriority = queue.Unreachable
+		m.unreachableCount = unreachable + 1
 		m.memo = nil
 		s.cfg.Schedule.Unreachable(cluster, unreachable)
 	case next.Requeue == status.RequeueSoon:
-		m.retry = queue.Rollout
+		m.retryPriority = queue.Rollout
 		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
 	case next.Requeue == status.RequeueFailed:
 		if !s.inventory[cluster].InFlight {
-			m.retry = queue.Check
+			m.retryPriority = queue.Check
 		}
 		s.cfg.Schedule.Fails(cluster)
-	case next.RequeueAt.IsZero(): // the rules answer otherwise when another cluster's reconcile changes what they go by
+	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
 		s.cfg.Schedule.Settles(cluster)
 	default:
 		s.cfg.Schedule.At(cluster, next.RequeueAt)

@@ -192,9 +192,9 @@ func (w *world) run(_ context.Context, t task) reconcile.Result {
 	c := t.cluster
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if t.skip != nil {
+	if t.skipErr != nil {
 		w.runs = append(w.runs, "repair "+c.Name)
-		return reconcile.Result{Err: t.skip}
+		return reconcile.Result{Err: t.skipErr}
 	}
 	w.runs = append(w.runs, t.commit[:1]+" "+c.Name)
 	if answer := w.answer[c.Name]; answer != nil {

@@ -1,10 +1,10 @@
-// Package sync answers: what happens to a cluster after a commit is pushed?
+// Package sync runs the service that watches Git repositories and reconciles their clusters.
 //
-// A [Service] is the loop around the reconciles of package reconcile. It polls a repository, reconciles the clusters
-// that changed, waited, failed or are due for a drift check, and posts a status for each. Start with service.go, then
-// read poll.go.
+// A [Service] is the loop around package reconcile. It polls a repository, reconciles the clusters that have changed, are
+// waiting, have failed or are due for a drift check, and posts a commit status for each. Start with service.go, then read
+// controller.go and poll.go.
 //
-// Of the folders here, git reads repositories, hosts talks to Git hosts, approval knows rules and approvals, reconcile
-// works on one cluster, and view shows users what happened. schedule says which cluster is next, and memory hands over
-// to the next leader.
+// Among the subpackages, git reads repositories, hosts talks to Git hosts, approval evaluates rules and approvals, reconcile
+// works on one cluster, and view shows users what happened. schedule and queue decide which cluster is next, leader elects the
+// active replica, and state stores what the next leader needs.
 package sync

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// reportDrift posts the drift status of a cluster whose commit has been applied. "no drift" is posted once for a commit: a repeated
-// status would make the notes in Git grow for ever.
-func (s *controller) reportDrift(ctx context.Context, m *member, commit string, want desired.Cluster, r reconcile.Result) {
+// reportDrift posts the drift status of a cluster whose commit has been applied. "no drift" is posted only once per commit,
+// because repeating it would make the Git notes grow without bound.
+func (s *controller) reportDrift(ctx context.Context, m *managedCluster, commit string, want desired.Cluster, r reconcile.Result) {
 	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
 		m.noDriftCommit = ""
 		s.recordDrift(m, want.Name, commit, commitstatus.Failure)
@@ -40,8 +40,8 @@ func (s *controller) reportDrift(ctx context.Context, m *member, commit string, 
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
 }
 
-// recordDrift saves the state for the roll-up, and reports whether it is posted on the commit.
-func (s *controller) recordDrift(m *member, name, commit string, state commitstatus.State) bool {
+// recordDrift saves a cluster's drift state for the roll-up, and reports whether the drift status should be posted on the commit.
+func (s *controller) recordDrift(m *managedCluster, name, commit string, state commitstatus.State) bool {
 	s.mu.Lock()
 	noteworthy := worseState(m.status.drift, state) != commitstatus.Success
 	if m.status.drift != state {
@@ -49,5 +49,5 @@ func (s *controller) recordDrift(m *member, name, commit string, state commitsta
 	}
 	m.status.drift = state
 	s.mu.Unlock()
-	return s.claimStatus(m, name, commit, noteworthy)
+	return s.shouldPostStatus(m, name, commit, noteworthy)
 }

@@ -70,7 +70,7 @@ func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				planned := reconcile.Planned{Drift: c.report, Steps: steps}
-				if begun := startRecord(reconcile.Result{Planned: planned}.WithStatus(), "a", ""); begun.Trigger != c.begun {
+				if begun := newStartRecord(reconcile.Result{Planned: planned}.WithStatus(), "a", ""); begun.Trigger != c.begun {
 					t.Errorf("begun as %+v", begun)
 				}
 				ended := &clerk{}

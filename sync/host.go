@@ -18,20 +18,21 @@ import (
 	"github.com/quorate/quorate/sync/hosts/webhook"
 )
 
-// openHost chooses the host. Told nothing, it stays with Git notes where there is no credential.
+// openHost opens the Git host of a repository. If no kind of host is configured and there is no API credential, statuses are
+// posted as Git notes.
 func openHost(r repositories.Repository, notes commitstatus.Poster, log *slog.Logger) (host.Host, error) {
 	cfg := r.Host
 	cfg.Repository = r.Git.URL
 	cfg.Notes = notes
-	credential := cfg.TokenFile != "" || cfg.App != host.App{}
-	if kind := host.KindOf(r.Git.URL); cfg.Kind == "" && kind != host.Git && !credential {
+	hasCredential := cfg.TokenFile != "" || cfg.App != host.App{}
+	if kind := host.KindOf(r.Git.URL); cfg.Kind == "" && kind != host.Git && !hasCredential {
 		log.Info("posting Git notes, since there is no credential for the Git host", "host", kind)
 		cfg.Kind = host.Git
 	}
 	return host.Open(cfg)
 }
 
-// newWebhookHandler receives the webhooks of the repository's host.
+// newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.
 func newWebhookHandler(r repositories.Repository, deliver func(host.Heard), log *slog.Logger) (http.Handler, error) {
 	cfg := r.Host
 	cfg.Repository = r.Git.URL
@@ -50,7 +51,7 @@ func newWebhookHandler(r repositories.Repository, deliver func(host.Heard), log 
 	}), nil
 }
 
-// startWebhookServer receives webhooks until ctx ends or stop is called, if there is an address for them.
+// startWebhookServer serves webhooks until ctx ends or stop is called. It does nothing if no webhook address is configured.
 func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) (stop func(), err error) {
 	if s.cfg.WebhookAddress == "" {
 		return func() {}, nil
@@ -64,29 +65,30 @@ func (s *Service) startWebhookServer(ctx context.Context, handler http.Handler) 
 	return serveHTTP(ctx, listener, handler), nil
 }
 
-// serveHTTP answers until ctx ends or stop is called, which waits for what is in progress. Slow clients are dropped: the
-// handlers behind it take milliseconds.
+// serveHTTP serves in the background until ctx ends or stop is called. stop waits for requests in progress. The timeouts are
+// short and drop slow clients, because the handlers take only milliseconds.
 func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler) (stop func()) {
-	ctx, end := context.WithCancel(ctx)
+	ctx, cancelServer := context.WithCancel(ctx)
 	server := &http.Server{
 		Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second,
 		IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10,
-		BaseContext: func(net.Listener) context.Context { return ctx }, // who listens to events hears of the end
+		BaseContext: func(net.Listener) context.Context { return ctx }, // so that event streams end with the server
 	}
 	var tasks sync.WaitGroup
 	tasks.Go(func() { server.Serve(listener) })
 	tasks.Go(func() {
 		<-ctx.Done()
-		bye, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		if server.Shutdown(bye) != nil {
-			_ = server.Close() // the remaining clients have had their time
+		if server.Shutdown(shutdownCtx) != nil {
+			_ = server.Close() // the grace period is over
 		}
 	})
-	return func() { end(); tasks.Wait() }
+	return func() { cancelServer(); tasks.Wait() }
 }
 
-// newStatusPoster posts in batches where statuses are Git notes. The APIs of Git hosts take one at a time.
+// newStatusPoster returns the poster of commit statuses. It supports batches if statuses are Git notes. The APIs of Git hosts
+// accept only one status at a time.
 func (r *repository) newStatusPoster() commitstatus.Poster {
 	poster := leaderHost{r.host, r.service.elector}
 	if _, hasPullRequests := r.host.(promotion.Reviews); hasPullRequests {
@@ -95,7 +97,7 @@ func (r *repository) newStatusPoster() commitstatus.Poster {
 	return leaderNotes{poster, commitstatus.NewNotes(r.git)}
 }
 
-// leaderNotes are Git notes to which a deposed leader posts nothing.
+// leaderNotes posts batches of statuses as Git notes, unless this service has lost the leadership.
 type leaderNotes struct {
 	leaderHost
 	notes *commitstatus.Notes
@@ -108,7 +110,8 @@ func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status
 	return n.notes.PostAll(ctx, statuses)
 }
 
-// flushOutputs writes each batch, and from time to time the statuses that could not be posted before, until ctx ends.
+// flushOutputs writes each batch of audit records and statuses when it is due, until ctx ends. Once per poll interval it also
+// retries the statuses that could not be posted.
 func (r *repository) flushOutputs(ctx context.Context) {
 	tick := time.Tick(cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second))
 	for ctx.Err() == nil {
@@ -122,25 +125,27 @@ func (r *repository) flushOutputs(ctx context.Context) {
 	}
 }
 
-// flushLastBatch runs when the service stops. What it cannot write is left to the next leader.
+// flushLastBatch writes the open batch when the service stops. Whatever it cannot write is left to the next leader.
 func (r *repository) flushLastBatch(ctx context.Context) {
 	if !r.batches.IsBusy() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	r.flushAuditBatch(ctx)
 	r.flushStatuses(ctx)
 }
 
-// flushAuditBatch comes before the statuses, which should not announce a result that the audit log lacks.
+// flushAuditBatch pushes the batched audit records. Call it before flushStatuses, so that no status announces a result that the
+// audit log lacks.
 func (r *repository) flushAuditBatch(ctx context.Context) {
 	if !r.service.cfg.PlanOnly && !r.service.elector.Deposed(ctx) {
 		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
 	}
 }
 
-// flushStatuses does not tell again and again what has to wait longer, but it tells what was given up.
+// flushStatuses posts the queued statuses. It warns about a status that was given up. Deferred statuses are logged only at debug
+// level, because the message would repeat on every flush.
 func (r *repository) flushStatuses(ctx context.Context) {
 	switch err := r.spool.Flush(ctx); {
 	case err == nil:

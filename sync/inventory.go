@@ -15,34 +15,36 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// document is one JSON value of the service's state.
+// document is one JSON value of the service's state. [state.Document] implements it.
 type document interface {
 	Load(value any) error
 	SaveBatched(lock sync.Locker, get func() any) error
 }
 
-// An inventoryEntry says where a cluster of the ref was last accepted. With it the cluster is still checked and repaired
-// when Git cannot be read or its manifests are invalid.
+// An inventoryEntry records the region and state store with which a cluster was last accepted. It lets the service check and
+// repair the cluster while Git is down or the cluster's manifests are invalid.
 type inventoryEntry struct {
 	leader.Location
-	// Commit is the last that was accepted, and Unit the path of the cluster's manifests.
+	// Commit is the last accepted commit, and Unit is the path of the cluster's manifests.
 	Commit        string `json:"commit"`
 	Unit          string `json:"unit"`
 	DriftSchedule string `json:"driftSchedule,omitempty"`
-	// InFlight says that the last reconcile left something unfinished.
+	// InFlight is set if the last reconcile left an operation unfinished.
 	InFlight bool `json:"inFlight,omitempty"`
 	// Files is the hash of the unit at Commit.
 	Files string `json:"filesHash,omitempty"`
-	// VerifyBackups saves the requests for clusters that have not opted in. The accepted settings decide for the others.
+	// VerifyBackups is false for a cluster that has not opted in to backup verification, which saves reading its settings. If it
+	// is true, the accepted settings decide.
 	VerifyBackups bool `json:"verifyBackups,omitempty"`
 }
 
-// clusterAt has only what is needed to find the cluster's lease and its last accepted settings.
+// clusterAt returns a cluster with only the fields that are needed to find its lease and its last accepted settings.
 func clusterAt(l leader.Location) desired.Cluster {
 	return desired.Cluster{Name: l.Cluster, Region: l.Region, ConfigBase: l.ConfigBase}
 }
 
-func (e inventoryEntry) cluster() desired.Cluster {
+// toCluster returns a cluster with only the entry's location and drift schedule.
+func (e inventoryEntry) toCluster() desired.Cluster {
 	c := clusterAt(e.Location)
 	c.Policy.DriftSchedule = e.DriftSchedule
 	return c
@@ -54,55 +56,71 @@ func (s *controller) loadInventory() {
 	}
 }
 
-// ownerUnit is the path of the manifests from which a cluster was last accepted; empty if it never was.
+// ownerUnit returns the path of the manifests from which a cluster was last accepted, or "" if it never was.
 func (s *controller) ownerUnit(cluster string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.inventory[cluster].Unit
 }
 
-// saveInventory needs the lock.
+// saveInventory writes the inventory to the service's state, and logs a failure. The caller must hold s.mu.
 func (s *controller) saveInventory() {
 	if err := s.cfg.Inventory.SaveBatched(&s.mu, func() any { return s.inventory }); err != nil {
 		s.cfg.Log.Warn("cannot save the list of clusters", "error", err)
 	}
 }
 
-// recordAccepted moves a cluster's entry only with manifests that may proceed, so that a typo in a location loses nothing.
-func (s *controller) recordAccepted(m *member, t task, r reconcile.Result) {
+// recordAccepted updates a cluster's inventory entry after a reconcile. An existing entry is replaced only if the manifests were
+// allowed to proceed, so that a typo in the region or state store does not lose track of the cluster.
+func (s *controller) recordAccepted(m *managedCluster, t task, r reconcile.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	entry, listed := s.inventory[t.cluster.Name]
+	name := t.cluster.Name
+	entry, listed := s.inventory[name]
+	hasValidManifests := t.skipErr == nil && s.clusters[name] == m
 	accepted := r.Mode != "" && r.Hold.Code == ""
-	if t.skip == nil && s.clusters[t.cluster.Name] == m && (accepted || !listed && (r.Err == nil || r.Report.Status != nil)) {
-		s.inventory[t.cluster.Name] = inventoryEntry{locationOf(t.cluster), t.commit, m.unit, t.cluster.Policy.DriftSchedule, r.Status.Operation.InFlight, t.files, t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion}
-		if entry.Commit = t.commit; entry != s.inventory[t.cluster.Name] { // a commit that leaves the cluster alone is saved with the next change
+	observed := r.Report.Status != nil
+	isFirstEntry := !listed && (r.Err == nil || observed)
+	switch {
+	case hasValidManifests && (accepted || isFirstEntry):
+		s.inventory[name] = inventoryEntry{
+			Location:      locationOf(t.cluster),
+			Commit:        t.commit,
+			Unit:          m.unit,
+			DriftSchedule: t.cluster.Policy.DriftSchedule,
+			InFlight:      r.Status.Operation.InFlight,
+			Files:         t.filesHash,
+			VerifyBackups: t.cluster.Policy.VerifyBackups > 0 && !t.cluster.Policy.Deletion,
+		}
+		entry.Commit = t.commit // a new commit alone is not worth a write; it is saved with the next change
+		if entry != s.inventory[name] {
 			s.saveInventory()
 		}
-	} else if listed && r.Report.Status != nil && entry.InFlight != r.Status.Operation.InFlight {
+	case listed && observed && entry.InFlight != r.Status.Operation.InFlight:
 		entry.InFlight = r.Status.Operation.InFlight
-		s.inventory[t.cluster.Name] = entry
+		s.inventory[name] = entry
 		s.saveInventory()
 	}
 }
 
-// withoutRepository installs the clusters of the inventory, unless a commit was read, and returns their names.
-func (s *controller) withoutRepository(why error) (added []string) {
+// fallBackToInventory manages the clusters of the saved inventory as long as no commit has been accepted. They are only checked
+// and repaired, and their statuses give cause as the reason. It returns the names of the clusters that it added.
+func (s *controller) fallBackToInventory(cause error) (added []string) {
 	s.mu.Lock()
 	if s.head.Hash != "" {
 		s.mu.Unlock()
 		return nil
 	}
-	skip := condition.Fail(condition.Of(condition.RepositoryUnavailable, "why", why))
+	skip := condition.Fail(condition.Of(condition.RepositoryUnavailable, "why", cause))
 	for name, entry := range s.inventory {
 		m := s.clusters[name]
 		if m == nil {
-			m = &member{want: entry.cluster(), unit: entry.Unit}
+			m = &managedCluster{want: entry.toCluster(), unit: entry.Unit}
 			added = append(added, name)
 			s.clusters[name] = m
 			s.scheduleDrift(name, entry.DriftSchedule)
 		}
-		m.skip = skip
+		m.skipErr = skip
 	}
 	s.mu.Unlock()
 	if len(added) > 0 {
@@ -111,23 +129,23 @@ func (s *controller) withoutRepository(why error) (added []string) {
 	return added
 }
 
-// members are the clusters that a commit asks for, and those that its invalid manifests may describe. The latter are not
-// planned, and keep their last accepted settings. It needs the lock.
-func (s *controller) members(units map[string]manifests.Unit) map[string]member {
-	all := map[string]member{}
+// clustersToManage returns the clusters that the units describe, by name. It adds the inventory's clusters that an invalid unit
+// may describe, and removed clusters with unfinished work. The added ones are not planned, and keep their last accepted settings.
+// The caller must hold s.mu.
+func (s *controller) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
+	all := map[string]managedCluster{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		u := units[path]
 		if len(u.Errors()) == 0 {
 			for _, c := range u.Clusters {
-				all[c.Name] = member{want: c, unit: path}
+				all[c.Name] = managedCluster{want: c, unit: path}
 			}
 			continue
 		}
 		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.Brief(u.Errors())))
 		for name, entry := range s.inventory {
-			described := entry.Unit == path || slices.Contains(u.Names, name) && !slices.Contains(units[entry.Unit].Names, name)
-			if _, taken := all[name]; !taken && (described || len(u.Names) == 0 && units[entry.Unit].Hash == "") {
-				all[name] = member{want: entry.cluster(), unit: path, skip: skip}
+			if _, taken := all[name]; !taken && mayDescribe(units, path, name, entry) {
+				all[name] = managedCluster{want: entry.toCluster(), unit: path, skipErr: skip}
 			}
 		}
 	}
@@ -135,37 +153,53 @@ func (s *controller) members(units map[string]manifests.Unit) map[string]member 
 	return all
 }
 
-// addRemoved adds the clusters whose manifests were removed in the middle of a change. It needs the lock.
-func (s *controller) addRemoved(all map[string]member) {
+// mayDescribe reports whether the invalid unit at path may hold the manifests of a cluster of the inventory.
+func mayDescribe(units map[string]manifests.Unit, path, cluster string, entry inventoryEntry) bool {
+	invalid, previous := units[path], units[entry.Unit]
+	movedHere := slices.Contains(invalid.Names, cluster) && !slices.Contains(previous.Names, cluster)
+	mayHaveMovedHere := len(invalid.Names) == 0 && previous.Hash == "" // no name is readable here, and the previous unit is gone
+	return entry.Unit == path || movedHere || mayHaveMovedHere
+}
+
+// addRemoved adds to all the clusters whose manifests were removed in the middle of a change. The caller must hold s.mu.
+func (s *controller) addRemoved(all map[string]managedCluster) {
 	for name, entry := range s.inventory {
-		_, described := all[name]
+		if _, described := all[name]; described || s.movedTo(name) != "" {
+			continue
+		}
 		running := s.clusters[name] != nil && s.clusters[name].running
-		if !described && s.movedTo(name) == "" && (entry.InFlight || running) && (s.cfg.Own == nil || s.cfg.Own(name)) {
-			all[name] = member{want: entry.cluster(), unit: entry.Unit, skip: errManifestGone}
+		if (entry.InFlight || running) && s.ownsCluster(name) {
+			all[name] = managedCluster{want: entry.toCluster(), unit: entry.Unit, skipErr: errManifestGone}
 		}
 	}
 }
 
-// errManifestGone is why a cluster whose manifests were removed is reconciled until its in-flight work is at a safe point.
+// ownsCluster reports whether a cluster is managed from this ref, and not from another ref of the same repository.
+func (s *controller) ownsCluster(name string) bool { return s.cfg.Own == nil || s.cfg.Own(name) }
+
+// errManifestGone is the skipErr of a cluster whose manifests were removed. Such a cluster is still reconciled until its work in
+// flight has reached a safe point.
 var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
 
-// maxUnobserved is how many reconciles may fail to observe such a cluster before Quorate gives it up.
-const maxUnobserved = 5
+// maxFailedObservations is how many reconciles may fail to observe a removed cluster before Quorate stops managing it.
+const maxFailedObservations = 5
 
-// releaseRemoved stops managing a cluster without manifests once it is at a safe point.
-func (s *controller) releaseRemoved(ctx context.Context, m *member, r reconcile.Result) {
+// releaseRemoved stops managing a cluster whose manifests were removed, once it has no operation in flight.
+func (s *controller) releaseRemoved(ctx context.Context, m *managedCluster, r reconcile.Result) {
 	if r.Report.Status == nil {
-		m.unobserved++
+		m.failedObservations++
 	}
 	s.mu.Lock()
 	name := m.want.Name
-	if !errors.Is(m.skip, errManifestGone) || s.clusters[name] != m || r.Status.Operation.InFlight || r.Report.Status == nil && m.unobserved < maxUnobserved {
+	stillRemoved := errors.Is(m.skipErr, errManifestGone) && s.clusters[name] == m
+	retryObservation := r.Report.Status == nil && m.failedObservations < maxFailedObservations
+	if !stillRemoved || r.Status.Operation.InFlight || retryObservation {
 		s.mu.Unlock()
 		return
 	}
 	delete(s.clusters, name)
 	delete(s.inventory, name)
-	s.forget(name)
+	s.forgetCluster(name)
 	s.saveInventory()
 	head := s.head
 	units := s.units
@@ -175,8 +209,8 @@ func (s *controller) releaseRemoved(ctx context.Context, m *member, r reconcile.
 	s.postRollUp(ctx)
 }
 
-// forget ends the schedule and the metrics of a cluster that is no longer managed.
-func (s *controller) forget(name string) {
+// forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and calls OnRemoved.
+func (s *controller) forgetCluster(name string) {
 	s.cfg.Schedule.Settles(name)
 	s.scheduleDrift(name, "")
 	s.cfg.OnRemoved(name)

@@ -21,17 +21,17 @@ import (
 	"github.com/quorate/quorate/sync/view/notify"
 )
 
-// awaitLeadership blocks until this service leads; nil if ctx ends first.
+// awaitLeadership blocks until this service leads or the leader cannot be determined. It returns nil if ctx ends first.
 func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) *leader.Term {
 	var sources []string
 	for _, r := range repos {
-		sources = append(sources, r.source())
+		sources = append(sources, r.sourceID())
 	}
 	slices.Sort(sources)
 	known := map[*repository][]desired.Cluster{}
 	return s.elector.Await(ctx, leader.Candidacy{
 		Source:    strings.Join(sources, "\n"),
-		Locations: func(ctx context.Context) (map[string]leader.Location, error) { return s.locations(ctx, repos) },
+		Locations: func(ctx context.Context) (map[string]leader.Location, error) { return s.findStateStores(ctx, repos) },
 		Check: s.selfCheck(repos, func(ctx context.Context, r *repository) ([]desired.Cluster, error) {
 			clusters, err := r.trustedClusters(ctx)
 			if err == nil {
@@ -42,7 +42,8 @@ func (s *Service) awaitLeadership(ctx context.Context, repos []*repository) *lea
 	})
 }
 
-// selfCheck tests what a leader needs. poll contacts a repository; it returns the known clusters even with an error.
+// selfCheck returns a check of everything that a leader needs: the state directory, kops, each repository and AWS. poll contacts
+// a repository, and must return the known clusters even with an error.
 func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *repository) ([]desired.Cluster, error)) leader.Check {
 	return func(ctx context.Context) map[string]error {
 		results := map[string]error{"the state directory": durable.WriteCache(s.cfg.StateDir, filepath.Join(s.cfg.StateDir, "writable"), []byte("ok\n"))}
@@ -60,30 +61,32 @@ func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *rep
 	}
 }
 
-// pollAsLeader is the leader's poll for [Service.selfCheck].
+// pollAsLeader is the poll that the leader uses for [Service.selfCheck]. It contacts the repository, and returns the managed
+// clusters.
 func pollAsLeader(ctx context.Context, r *repository) ([]desired.Cluster, error) {
 	_, err := r.git.Peek(ctx)
-	return slices.Collect(maps.Values(r.clusters())), err
+	return slices.Collect(maps.Values(r.managedClusters())), err
 }
 
-// active reports whether this service may poll and post.
-func (s *Service) active(ctx context.Context) bool {
+// isActive reports whether this service may poll Git and post statuses.
+func (s *Service) isActive(ctx context.Context) bool {
 	if s.cfg.PlanOnly {
 		return ctx.Err() == nil
 	}
 	return s.elector.Active(ctx)
 }
 
-// source identifies where the manifests of this ref come from. Replicas may pin their clusters differently.
-func (r *repository) source() string { return r.git.String() + " " + r.Git.Follows() + " " + r.Path }
+// sourceID identifies where the manifests of this ref come from: the URL, the followed ref and the folder. It leaves out the
+// pins, because replicas may pin their clusters differently.
+func (r *repository) sourceID() string { return r.git.String() + " " + r.Git.Follows() + " " + r.Path }
 
 func locationOf(c desired.Cluster) leader.Location {
 	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
 }
 
-// locations are the state stores of all clusters, by URL. Without Git or valid manifests they come from the cached
-// inventory, or else from the operator, or else from earlier commits.
-func (s *Service) locations(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
+// findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
+// the cached inventory, [Config.StateStore] and earlier commits.
+func (s *Service) findStateStores(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
 	var failed error
 	for _, r := range repos {
@@ -118,7 +121,7 @@ func (s *Service) locations(ctx context.Context, repos []*repository) (map[strin
 	return found, nil
 }
 
-// trustedClusters are those of the last trusted commit where commits must be signed, and else of the newest.
+// trustedClusters returns the clusters of the newest commit or, if commits must be signed, of the last trusted commit.
 func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, error) {
 	commit, err := r.git.Peek(ctx)
 	if err != nil {
@@ -131,11 +134,11 @@ func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, er
 	return all, err
 }
 
-// maxInvalidCommits bounds the search for valid manifests. Each commit costs a parse of all of them.
+// maxInvalidCommits bounds the search through history for valid manifests. All manifests are parsed again for each commit.
 const maxInvalidCommits = 20
 
-// lastReadableClusters are those of the commit before the manifests became invalid. Where commits must be signed there are
-// none: the history of a trusted commit need not be trusted.
+// lastReadableClusters returns the clusters of the last commit before the manifests became invalid. It returns none if commits
+// must be signed, because the ancestors of a trusted commit may be untrusted.
 func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster {
 	commit, err := r.git.Peek(ctx)
 	for range maxInvalidCommits {
@@ -150,18 +153,19 @@ func (r *repository) lastReadableClusters(ctx context.Context) []desired.Cluster
 	return nil
 }
 
-// clustersAt also reports whether any manifests of the commit are invalid.
+// clustersAt returns the clusters that a commit describes, and whether any of its manifests are invalid.
 func (r *repository) clustersAt(ctx context.Context, commit string) (all []desired.Cluster, invalid bool, err error) {
-	data, _ := r.git.File(commit, rules.File) // without one, each manifest names its store
-	book, _ := rules.Read(data)               // the commit's status reports its problems
+	data, _ := r.git.File(commit, rules.File) // without a rules file, each manifest names its state store
+	book, _ := rules.Read(data)               // problems are reported in the commit's status
 	units, err := (&manifests.Reader{Repository: r.git, Path: r.Path, Expand: access.ExpandTemplates(ctx)}).At(commit, book.StateStore)
 	for _, name := range slices.Sorted(maps.Keys(units)) {
-		all, invalid = append(all, units[name].Clusters...), invalid || len(units[name].Errors()) > 0
+		all = append(all, units[name].Clusters...)
+		invalid = invalid || len(units[name].Errors()) > 0
 	}
 	return all, invalid, err
 }
 
-// leaderHost is a Git host to which a deposed leader posts nothing.
+// leaderHost wraps a Git host, and drops statuses and comments once this service has lost the leadership.
 type leaderHost struct {
 	host.Host
 	elector *leader.Elector
@@ -181,7 +185,7 @@ func (h leaderHost) Keep(ctx context.Context, number int, c host.StickyComment) 
 	return h.Host.Keep(ctx, number, c)
 }
 
-// leaderReceiver is a receiver that a deposed leader does not notify.
+// leaderReceiver wraps a receiver, and drops notifications once this service has lost the leadership.
 type leaderReceiver struct {
 	notify.Receiver
 	elector *leader.Elector

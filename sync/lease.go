@@ -17,76 +17,91 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// acquireLease takes the lease of a cluster for a reconcile, unless the last one kept it. The commit is empty for a
-// reconcile that only repairs.
+// acquireLease returns a cluster's lease for a reconcile, and remembers the commit that it was acquired for. commit is empty for
+// a reconcile that only repairs.
 func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
-	held, err := r.takeLease(ctx, c, commit)
+	held, err := r.reuseOrAcquireLease(ctx, c, commit)
 	if err == nil && commit != "" {
-		r.leased.Store(c.Name, commit)
+		r.leasedCommits.Store(c.Name, commit)
 	}
 	return held, err
 }
 
-func (r *repository) takeLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
+// reuseOrAcquireLease returns the lease that the previous reconcile kept, or else acquires the lease in the state store.
+func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
 	s := r.service
 	if s.elector.Deposed(ctx) {
 		return nil, context.Canceled
 	}
-	under, err := s.elector.Lease()
+	leaderLease, err := s.elector.Lease()
 	if err != nil {
 		return nil, err
 	}
-	if kept := s.leases.take(locationOf(c)); kept != nil && (kept.applies || commit == "") {
+	if kept := s.leases.take(locationOf(c)); kept != nil && (kept.forCommit || commit == "") {
 		if commit != "" {
 			kept.For(commit)
 		}
 		return kept.Lease, nil
-	} else if kept != nil { // it was taken without a check of the order of commits
-		_ = kept.Release(ctx) // one that cannot be released expires
+	} else if kept != nil { // it was acquired for a repair, without checkCommitOrder
+		_ = kept.Release(ctx) // a lease that cannot be released expires
 	}
-	by := access.Identity("quorate run")
+	holder := access.Identity("quorate run")
 	source := ""
 	if commit != "" {
-		source = r.source()
+		source = r.sourceID()
 	}
-	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: by, Commit: commit, Source: source, Under: under, Admit: func(ctx context.Context, before lease.Record) error {
-		if err := s.elector.Announce(ctx, locationOf(c)); err != nil || commit == "" || before.Commit == "" || before.Commit == commit {
-			return err
-		}
-		if own, _ := r.leased.Load(c.Name); own == before.Commit && before.Source == source {
-			return nil // this process applied that commit; its branch may have been reset since
-		}
-		return r.checkCommitOrder(ctx, c, commit, before)
-	}})
-	// A status has no room for the prefix beside the remedy of CommitOfAnother.
-	if err != nil && !errors.Is(err, lease.ErrHeld) && ctx.Err() == nil && apply.ReasonOf(err).Code != condition.CommitOfAnother {
+	admit := func(ctx context.Context, before lease.Record) error {
+		return r.admitLease(ctx, c, commit, source, before)
+	}
+	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: holder, Commit: commit, Source: source, Under: leaderLease, Admit: admit})
+	if err == nil || errors.Is(err, lease.ErrHeld) || ctx.Err() != nil {
+		return held, err
+	}
+	// The remedy of ServiceConflict is so long that a commit status has no room for the prefix.
+	if apply.ReasonOf(err).Code != condition.ServiceConflict {
 		err = condition.Fail(apply.ReasonOf(err).Prefix("nothing is changed without the cluster's lease: "))
 	}
 	return held, err
 }
 
-// checkCommitOrder refuses a commit that could undo that of the last lease holder. A commit from another source must be
-// in this commit's history, because this mirror need not know a newer one. One source may go back, as its branch does.
+// admitLease runs before a cluster's lease is taken over from its previous holder, whose record is before. It writes the location
+// of the leader's lease to the cluster's state store, and refuses a commit that could undo the previous holder's commit.
+func (r *repository) admitLease(ctx context.Context, c desired.Cluster, commit, source string, before lease.Record) error {
+	if err := r.service.elector.Announce(ctx, locationOf(c)); err != nil {
+		return err
+	}
+	if commit == "" || before.Commit == "" || before.Commit == commit {
+		return nil
+	}
+	if own, _ := r.leasedCommits.Load(c.Name); own == before.Commit && before.Source == source {
+		return nil // this process applied that commit; its branch may have been reset since
+	}
+	return r.checkCommitOrder(ctx, c, commit, before)
+}
+
+// checkCommitOrder refuses a commit that could undo the commit of the previous lease holder. If that holder followed another
+// source, its commit must be in this commit's history, because this mirror may not know a newer one. Within one source the commit
+// may move backwards, if the branch was reset.
 func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
 	newer, err := r.git.Overtaken(ctx, commit, before.Commit)
 	if newer {
 		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
 		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
 	}
-	if err != nil || before.Source == "" || before.Source == r.source() {
+	if err != nil || before.Source == "" || before.Source == r.sourceID() {
 		return err
 	}
-	if holds, err := r.git.Holds(commit, before.Commit); err != nil || holds {
+	if isAncestor, err := r.git.Holds(commit, before.Commit); err != nil || isAncestor {
 		return err
 	}
-	return condition.Fail(condition.Of(condition.CommitOfAnother, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
+	return condition.Fail(condition.Of(condition.ServiceConflict, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
 		"source", strings.Join(strings.Fields(before.Source), " "), "lease", condition.Long{
 			Whole: "its lease: aws s3 rm " + topology.NoteURL(c.ConfigBase, c.Name+"/lease.json"), Short: "lease.json (quorate doctor prints the command)",
 		}))
 }
 
-// releaseLease gives a lease back after a reconcile. While work is in progress it is kept, so that no other process gets
-// in between two reconciles.
+// releaseLease releases a cluster's lease after a reconcile. While work is in progress it keeps the lease instead, so that no
+// other process can take it between two reconciles.
 func (s *Service) releaseLease(ctx context.Context, c desired.Cluster, commit string, held *lease.Lease, inProgress bool) {
 	if inProgress && ctx.Err() == nil {
 		s.leases.put(locationOf(c), held, commit != "") //nolint:contextcheck // it outlives this reconcile
@@ -97,7 +112,7 @@ func (s *Service) releaseLease(ctx context.Context, c desired.Cluster, commit st
 	}
 }
 
-// leaseCache has the leases that are kept between reconciles, by cluster.
+// leaseCache stores the leases that are kept between reconciles, by cluster.
 type leaseCache struct {
 	mu     sync.Mutex
 	leases map[leader.Location]*cachedLease
@@ -105,20 +120,23 @@ type leaseCache struct {
 
 type cachedLease struct {
 	*lease.Lease
-	idle *time.Timer
-	// applies is false if the last reconcile only repaired.
-	applies bool
+	// idleTimer releases the lease after leaseIdleTimeout.
+	idleTimer *time.Timer
+	// forCommit is false if the last reconcile only repaired, and so named no commit.
+	forCommit bool
 }
 
-// leaseIdleTimeout is how long a lease is kept without a reconcile: the cluster's manifest may have been removed.
+// leaseIdleTimeout is how long a lease is kept without a reconcile. The next reconcile may never come, for example if the
+// cluster's manifests were removed.
 const leaseIdleTimeout = 2 * time.Minute
 
-// acceptCommit returns the kept lease; nil if there is none, or it was lost.
+// take removes a cluster's lease from the cache and returns it. It returns nil if there is none, or if the lease has timed out or
+// was lost.
 func (c *leaseCache) take(cluster leader.Location) *cachedLease {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	kept := c.leases[cluster]
-	if kept == nil || !kept.idle.Stop() {
+	if kept == nil || !kept.idleTimer.Stop() {
 		return nil
 	}
 	delete(c.leases, cluster)
@@ -130,32 +148,34 @@ func (c *leaseCache) take(cluster leader.Location) *cachedLease {
 	}
 }
 
-func (c *leaseCache) put(cluster leader.Location, held *lease.Lease, applies bool) {
+// put keeps a lease for the cluster's next reconcile. The lease is released if it is not taken within leaseIdleTimeout.
+func (c *leaseCache) put(cluster leader.Location, held *lease.Lease, forCommit bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.leases == nil {
 		c.leases = map[leader.Location]*cachedLease{}
 	}
-	kept := &cachedLease{Lease: held, applies: applies}
-	kept.idle = time.AfterFunc(leaseIdleTimeout, func() {
+	kept := &cachedLease{Lease: held, forCommit: forCommit}
+	kept.idleTimer = time.AfterFunc(leaseIdleTimeout, func() {
 		c.mu.Lock()
 		if c.leases[cluster] == kept {
 			delete(c.leases, cluster)
 		}
 		c.mu.Unlock()
-		_ = held.Release(context.Background()) // one that cannot be released expires
+		_ = held.Release(context.Background()) // a lease that cannot be released expires
 	})
 	c.leases[cluster] = kept
 }
 
+// releaseAll releases all cached leases, and clears the cache.
 func (c *leaseCache) releaseAll(ctx context.Context) {
 	c.mu.Lock()
 	all := c.leases
 	c.leases = nil
 	c.mu.Unlock()
 	for _, kept := range all {
-		if kept.idle.Stop() {
-			_ = kept.Release(ctx) // one that cannot be released expires
+		if kept.idleTimer.Stop() {
+			_ = kept.Release(ctx) // a lease that cannot be released expires
 		}
 	}
 }

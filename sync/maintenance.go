@@ -9,17 +9,19 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// CheckWindow is [promotion.Promotion.CheckWindow].
+// CheckWindow calls [promotion.Promotion.CheckWindow] for the cluster at the current time.
 func (r *repository) CheckWindow(c desired.Cluster) condition.Condition {
 	return r.promotion.CheckWindow(c.Name, c.File, time.Now())
 }
 
-// forecastHorizon is the longest delay that a forecast asks for. Slower growth is left to the drift checks.
+// forecastHorizon is the longest delay for which a forecast schedules a check. Slower growth is left to the drift checks.
 const forecastHorizon = time.Hour
 
-// An etcdForecast estimates when the etcd clusters of one cluster reach their quotas, by name. It is only a cache.
+// An etcdForecast estimates when each etcd cluster of one kops cluster reaches its quota. The key is the name of the etcd
+// cluster. It is kept only in memory, and may be lost.
 type etcdForecast map[string]etcdSample
 
+// An etcdSample is the last observed size of an etcd database, in bytes.
 type etcdSample struct {
 	at    time.Time
 	inUse int64
@@ -27,56 +29,59 @@ type etcdSample struct {
 	rate float64
 }
 
-// update adds what a reconcile saw. It returns when to check again, or zero if no database grows fast.
-func (f etcdForecast) update(usage []reconcile.EtcdUsage, now time.Time) (next time.Time) {
+// addSamples records the database sizes that a reconcile observed. It returns when to check again, or the zero time if no
+// database is growing fast.
+func (f etcdForecast) addSamples(usage []reconcile.EtcdUsage, now time.Time) (next time.Time) {
 	for _, u := range usage {
 		sample := etcdSample{at: now, inUse: u.InUse}
 		if last, seen := f[u.Name]; seen && now.After(last.at) {
-			// A compaction in between hides the growth, so the rate falls slowly.
+			// A compaction between two samples hides growth, so the rate may fall by at most a quarter per sample.
 			sample.rate = max(float64(u.InUse-last.inUse)/now.Sub(last.at).Seconds(), last.rate*0.75)
 		}
 		f[u.Name] = sample
-		// After a third of the time that is left, so that a rate which doubles is still caught.
+		// Check again after a third of the remaining time, which is still early enough if the rate doubles.
 		if seconds := float64(u.Quota-u.InUse) / sample.rate / 3; sample.rate > 0 && seconds < forecastHorizon.Seconds() {
-			next = earlier(next, now.Add(time.Duration(max(seconds, 0)*float64(time.Second))))
+			next = earlierDeadline(next, now.Add(time.Duration(max(seconds, 0)*float64(time.Second))))
 		}
 	}
 	return next
 }
 
-// earlier takes the zero time for never.
-func earlier(a, b time.Time) time.Time {
+// earlierDeadline returns the earlier of two times. The zero time means never.
+func earlierDeadline(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
 	}
 	return a
 }
 
-// followMaintenance logs the maintenance of etcd, and asks for a reconcile by the time the next is due.
-func (s *controller) followMaintenance(m *member, c desired.Cluster, r reconcile.Result) {
-	done := r.Report.Maintenance
+// trackMaintenance logs the etcd maintenance that a reconcile performed or postponed. It then makes sure that the cluster is
+// reconciled again by the time the next maintenance is due.
+func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r reconcile.Result) {
+	maintenance := r.Report.Maintenance
 	now := time.Now()
-	for _, a := range done.Actions {
+	for _, a := range maintenance.Actions {
 		log := s.cfg.Log.Info
 		if a.Failed {
 			log = s.cfg.Log.Warn
 		}
 		log("etcd maintenance", "cluster", c.Name, "operation", a.Operation, "etcd", a.Etcd, "member", a.Member, "took", a.Took, "text", a.Reason.String(), "code", a.Reason.Code)
 	}
-	if why := done.Postponed; why.Code != "" && !why.Same(m.postponed) {
+	if why := maintenance.Postponed; why.Code != "" && !why.Same(m.postponed) {
 		s.cfg.Log.Info("etcd maintenance postponed", "cluster", c.Name, "reason", why.String(), "code", why.Code)
 	}
-	if m.postponed = done.Postponed; m.forecast == nil {
+	m.postponed = maintenance.Postponed
+	if m.forecast == nil {
 		m.forecast = etcdForecast{}
 		m.etcdCompacted = map[string]int64{}
 	}
 	for _, u := range r.Report.EtcdUsage() {
-		if done.Compacted(u.Name) || u.InUse < m.etcdCompacted[u.Name] { // the latter after a compaction by kube-apiserver
+		if maintenance.Compacted(u.Name) || u.InUse < m.etcdCompacted[u.Name] { // it also shrinks when kube-apiserver compacts
 			m.etcdCompacted[u.Name] = u.InUse
 		}
 	}
-	next := earlier(m.forecast.update(r.Report.EtcdUsage(), now), earlier(c.Policy.Etcd.NextDefrag(now), done.Postponed.Until))
-	if done.Unfinished() {
+	next := earlierDeadline(m.forecast.addSamples(r.Report.EtcdUsage(), now), earlierDeadline(c.Policy.Etcd.NextDefrag(now), maintenance.Postponed.Until))
+	if maintenance.Unfinished() {
 		next = now
 	}
 	if !next.IsZero() && r.Mode != reconcile.PlanOnly {
@@ -84,7 +89,8 @@ func (s *controller) followMaintenance(m *member, c desired.Cluster, r reconcile
 	}
 }
 
-// maintenanceSteps are for the audit log. As repairs, they do not count among the changes of a commit.
+// maintenanceSteps returns the etcd maintenance of a reconcile as audit steps. Their effect is "repair", so they do not count
+// among the changes of a commit.
 func maintenanceSteps(r reconcile.Result) (steps []audit.Step) {
 	for _, a := range r.Report.Maintenance.Actions {
 		step := audit.Step{Ref: "etcd/" + a.Etcd, Effect: "repair", State: "done", Reason: a.Reason.String(), Code: string(a.Reason.Code), Began: a.Began, Milliseconds: a.Took.Milliseconds()}

@@ -18,7 +18,7 @@ func TestAGrowingEtcdIsCheckedBeforeItReachesItsQuota(t *testing.T) {
 		} else if percent >= etcdclient.WarnPercent {
 			return
 		}
-		now = earlier(now.Add(driftInterval), forecast.update([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now))
+		now = earlierDeadline(now.Add(driftInterval), forecast.addSamples([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now))
 	}
 }
 
@@ -26,7 +26,7 @@ func TestASteadyEtcdCausesNoReconciles(t *testing.T) {
 	now, forecast := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC), etcdForecast{}
 	for i := range int64(10) {
 		size := etcdclient.Size{InUse: 1500<<20 + i%2*20<<20, Quota: 2 << 30}
-		if next := forecast.update([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
+		if next := forecast.addSamples([]reconcile.EtcdUsage{{Name: "main", Size: size}}, now); !next.IsZero() {
 			t.Fatalf("another reconcile after %s", next.Sub(now))
 		}
 		now = now.Add(10 * time.Minute)

@@ -12,7 +12,8 @@ import (
 
 const notificationsDocument = "notifications.json"
 
-// startNotifier reads the receivers, whose addresses are secrets. The returned function sends what is left, and stops.
+// startNotifier starts sending notifications. It reads the receivers from a file or the environment, because their addresses are
+// secrets. stop sends the remaining notifications, and waits for the notifier to end.
 func (s *Service) startNotifier(session *state.Session) (stop func(), err error) {
 	var receivers []notify.Receiver
 	if s.cfg.NotifyFile != "" {
@@ -35,7 +36,7 @@ func (s *Service) startNotifier(session *state.Session) (stop func(), err error)
 		cfg.Page = func(cluster, commit string) string { return web.Page(public, cluster, commit) }
 	}
 	s.notifier = notify.New(cfg)
-	ctx, cancel := context.WithCancel(context.Background()) // until the last reconcile has finished
+	ctx, cancel := context.WithCancel(context.Background()) // it must run until the last reconcile has finished
 	var task sync.WaitGroup
 	task.Go(func() { s.notifier.Run(ctx) })
 	return func() { cancel(); task.Wait() }, nil

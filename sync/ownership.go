@@ -15,8 +15,9 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// A claimRegistry has the claims of all clusters of the service. It adds two things to what the state stores say: clusters in
-// different buckets know of each other, and of two new clusters with the same claim only one gets it.
+// A claimRegistry records what each cluster of the service claims ([desired.Claims]). It adds two things to the claims in the
+// state stores: conflicts are found between clusters in different buckets, and only one of two new clusters can get the same
+// claim.
 type claimRegistry struct {
 	doc *state.Document
 
@@ -24,13 +25,14 @@ type claimRegistry struct {
 	clusters map[string]registeredClaims
 }
 
+// registeredClaims is one cluster's entry in a claimRegistry.
 type registeredClaims struct {
 	desired.Claims
-	// Ref is the title of the repository or pin that manages the cluster.
+	// Ref is the title of the repository or pinned ref that manages the cluster.
 	Ref string `json:"ref"`
 }
 
-// openClaimRegistry forgets the clusters of refs that are no longer watched.
+// openClaimRegistry loads the saved claims, and drops those of refs that are no longer watched.
 func openClaimRegistry(doc *state.Document, refs []string) (*claimRegistry, error) {
 	r := &claimRegistry{doc: doc, clusters: map[string]registeredClaims{}}
 	if err := doc.Load(&r.clusters); err != nil {
@@ -40,6 +42,7 @@ func openClaimRegistry(doc *state.Document, refs []string) (*claimRegistry, erro
 	return r, nil
 }
 
+// list returns the claims of all clusters, sorted by cluster name.
 func (r *claimRegistry) list() []desired.Claims {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,14 +56,15 @@ func (r *claimRegistry) listLocked() (all []desired.Claims) {
 	return all
 }
 
-// listUnregistered are the claims of a cluster that it has not reserved.
+// listUnregistered returns the claims in a cluster's manifests that are not yet reserved for it.
 func (r *claimRegistry) listUnregistered(c desired.Cluster) []desired.Claim {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return c.Claims().Without(r.clusters[c.Name].Items)
 }
 
-// reserve adds the claims of a cluster to those that it has, unless one is taken. What it shares changes only with accept.
+// reserve adds the claims in a cluster's manifests to its entry. It fails if another cluster has one of them. The entry's Shares
+// are changed only by recordAccepted.
 func (r *claimRegistry) reserve(ref string, c desired.Cluster, survey identity.Survey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,32 +72,36 @@ func (r *claimRegistry) reserve(ref string, c desired.Cluster, survey identity.S
 		return err
 	}
 	entry := r.clusters[c.Name]
-	entry.Cluster, entry.Ref, entry.Items = c.Name, ref, slices.Concat(entry.Items, c.Claims().Without(entry.Items))
+	entry.Cluster = c.Name
+	entry.Ref = ref
+	entry.Items = slices.Concat(entry.Items, c.Claims().Without(entry.Items))
 	r.clusters[c.Name] = entry
-	return r.save()
+	return r.saveLocked()
 }
 
-// save needs the lock.
-func (r *claimRegistry) save() error {
+// saveLocked writes the registry to the service's state. The caller must hold r.mu.
+func (r *claimRegistry) saveLocked() error {
 	return r.doc.SaveBatched(&r.mu, func() any { return r.clusters })
 }
 
-// accept records manifests that were allowed to proceed, and so frees what they no longer claim.
-func (r *claimRegistry) accept(ref string, c desired.Cluster) error {
+// recordAccepted replaces a cluster's entry with the claims of manifests that were allowed to proceed. That releases whatever
+// they no longer claim.
+func (r *claimRegistry) recordAccepted(ref string, c desired.Cluster) error {
 	claims := c.Claims()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.clusters[c.Name]
 	next := registeredClaims{claims, ref}
 	r.clusters[c.Name] = next
-	if old.Ref == ref && slices.Equal(old.Shares, next.Shares) && len(old.Without(next.Items))+len(next.Without(old.Items)) == 0 {
+	sameItems := len(old.Without(next.Items)) == 0 && len(next.Without(old.Items)) == 0
+	if old.Ref == ref && slices.Equal(old.Shares, next.Shares) && sameItems {
 		return nil
 	}
-	return r.save()
+	return r.saveLocked()
 }
 
-// retain frees the claims of the clusters that a ref no longer manages.
-func (r *claimRegistry) retain(ref string, managed []string) error {
+// releaseUnmanaged releases the claims of the clusters that a ref no longer manages.
+func (r *claimRegistry) releaseUnmanaged(ref string, managed []string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	sorted := slices.Sorted(slices.Values(managed))
@@ -101,11 +109,12 @@ func (r *claimRegistry) retain(ref string, managed []string) error {
 		_, isManaged := slices.BinarySearch(sorted, name)
 		return c.Ref == ref && !isManaged
 	})
-	return r.save()
+	return r.saveLocked()
 }
 
-// reserveClaims runs before the lease is taken, because the lease is written to the store that the manifests name. It makes no
-// request unless they claim something new.
+// reserveClaims reserves the new claims of a cluster, and fails if another cluster has one of them. It must run before the lease
+// is taken, because the lease is written to the state store that the manifests name. It makes no request unless the manifests
+// claim something new.
 func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error {
 	unregistered := r.claims.listUnregistered(c)
 	if len(unregistered) == 0 {
@@ -115,9 +124,10 @@ func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error
 	if err != nil { // the planner repeats the survey, and reports why it fails
 		return identity.Survey{New: unregistered}.Check(c, r.claims.list())
 	}
-	return r.claims.reserve(r.title(), c, survey)
+	return r.claims.reserve(r.refTitle(), c, survey)
 }
 
+// surveyClaims gathers what is needed to check a cluster's claims against those of other clusters.
 func (s *Service) surveyClaims(ctx context.Context, c desired.Cluster) (identity.Survey, error) {
 	planner, err := s.access.Planner(ctx, c)
 	if err != nil {
@@ -126,16 +136,17 @@ func (s *Service) surveyClaims(ctx context.Context, c desired.Cluster) (identity
 	return planner.Identity.SurveyClaims(ctx, c)
 }
 
-// logUnsavedClaims only warns: the claims are still in memory, and in the state stores.
+// logUnsavedClaims logs an error from saving the registry. A warning is enough, because the claims are still in memory and in the
+// state stores.
 func (r *repository) logUnsavedClaims(err error) {
 	if err != nil {
 		r.log.Warn("cannot save the claims of clusters", "error", err)
 	}
 }
 
-// ownerUnit is the path of the manifests from which a cluster was last accepted; empty if it never was.
+// ownerUnit returns the path of the manifests from which any ref of the repository last accepted a cluster, or "" if none has.
 func (r *repository) ownerUnit(cluster string) string {
-	for _, ref := range r.refs() {
+	for _, ref := range r.allRefs() {
 		if c := ref.controller.Load(); c != nil {
 			if unit := c.ownerUnit(cluster); unit != "" {
 				return unit
@@ -145,12 +156,12 @@ func (r *repository) ownerUnit(cluster string) string {
 	return ""
 }
 
-// checkManaged refuses to plan, for a pull request, a cluster that exists and that the repository does not manage: the plan
-// would show its settings. described says that the base branch has the cluster, or lists it under adopt.
+// checkManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
+// reveal that cluster's settings. described is true if the base branch has the cluster, or lists it under adopt.
 func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, c desired.Cluster, described bool) error {
-	foreign := condition.Fail(condition.Of(condition.ClusterNotManaged, "cluster", c.Name))
-	if r.claimant.isTaken(c.Name) {
-		return foreign
+	errNotManaged := condition.Fail(condition.Of(condition.ClusterNotManaged, "cluster", c.Name))
+	if r.claimant.isOwnedElsewhere(c.Name) {
+		return errNotManaged
 	}
 	if described || r.isAcceptedAt(c) {
 		return nil
@@ -160,14 +171,15 @@ func (r *repository) checkManaged(ctx context.Context, provider *access.Provider
 		exists, err = hasResources(ctx, provider, c)
 	}
 	if exists {
-		return foreign
+		return errNotManaged
 	}
 	return err
 }
 
-// isAcceptedAt reports a managed cluster also while its merged manifests cannot be read.
+// isAcceptedAt reports whether a ref of the repository has accepted the cluster with the same region and state store. It uses the
+// inventory, so it also works while the merged manifests cannot be read.
 func (r *repository) isAcceptedAt(c desired.Cluster) bool {
-	return slices.ContainsFunc(r.refs(), func(ref *repository) bool {
+	return slices.ContainsFunc(r.allRefs(), func(ref *repository) bool {
 		s := ref.controller.Load()
 		if s == nil {
 			return false
@@ -178,7 +190,8 @@ func (r *repository) isAcceptedAt(c desired.Cluster) bool {
 	})
 }
 
-// hasResources reports whether the region has anything with the tags of the cluster, which may be kept in another state store.
+// hasResources reports whether any resource in the region has the cluster's tags. This finds a cluster of the same name that uses
+// another state store.
 func hasResources(ctx context.Context, provider *access.Provider, c desired.Cluster) (bool, error) {
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {

@@ -18,15 +18,17 @@ import (
 )
 
 const (
-	// Pauses are polled as often as Git, within these bounds. A disruption does not depend on that: it reads the pause
-	// itself.
+	// Pauses are polled as often as Git, within these bounds. Safety does not depend on this poll, because the pause is read
+	// again before each disruption.
 	minPausePoll, maxPausePoll = time.Second, 30 * time.Second
-	// pauseTimeout bounds the requests for one cluster, and pauseReaders the clusters that are read at once.
+	// pauseTimeout bounds the requests for one cluster.
 	pauseTimeout = 10 * time.Second
+	// pauseReaders is how many clusters' pauses are read at once.
 	pauseReaders = 8
 )
 
-// watchPauses reconciles a cluster when any process pauses or resumes it, and audits that. It does not need Git.
+// watchPauses polls the pauses of all clusters until ctx ends. When any process pauses or resumes a cluster, it reconciles the
+// cluster and writes the event to the audit log. It does not need Git.
 func (r *repository) watchPauses(ctx context.Context, c *controller) {
 	interval := maxPausePoll
 	if poll := r.service.cfg.Schedule.Poll; poll > 0 {
@@ -34,7 +36,7 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 	}
 	seen := map[string]*pauseVersion{}
 	for {
-		clusters, commit := c.snapshot()
+		clusters, commit := c.snapshotClusters()
 		var readers errgroup.Group
 		readers.SetLimit(pauseReaders)
 		next := map[string]*pauseVersion{}
@@ -45,12 +47,13 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 				version = &pauseVersion{}
 			}
 			next[name] = version
-			if version.handled != "" && version.handled == listed[name] {
+			if version.handledETag != "" && version.handledETag == listed[name] {
 				continue
 			}
 			readers.Go(func() error {
-				if version.handled = ""; r.pollPause(ctx, c, cluster, commit, version) {
-					version.handled = listed[name]
+				version.handledETag = ""
+				if r.pollPause(ctx, c, cluster, commit, version) {
+					version.handledETag = listed[name]
 				}
 				return nil
 			})
@@ -66,15 +69,18 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 	}
 }
 
-// pauseVersion identifies what a poll found. The event reveals a pause that began and ended between two polls.
+// pauseVersion identifies what the last poll found for one cluster.
 type pauseVersion struct {
+	// since is the start of the pause. lastEvent is the ID of the newest unaudited event; it reveals a pause that began and ended
+	// between two polls.
 	since, lastEvent string
-	// handled is the version that was listed when the pause was last read and left nothing to do.
-	handled string
+	// handledETag is the listed ETag of the pause document when it was last read and needed no further action. The document is
+	// not read again while the listing shows this ETag.
+	handledETag string
 }
 
-// listPauses returns the versions of the pauses by cluster, with one listing for each state store that many clusters share. It
-// leaves out the others, and those of a store that cannot be listed.
+// listPauses returns the ETag of each cluster's pause document, or "none" if it has no such document. It lists each state store
+// that at least minFleetSize clusters share. Clusters in smaller stores, or in a store that cannot be listed, are left out.
 func (r *repository) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
 	type store struct {
 		account access.Account
@@ -87,7 +93,7 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
 	}
 	for _, sharing := range byStore {
-		if len(sharing) < minFleet {
+		if len(sharing) < minFleetSize {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, maxPausePoll)
@@ -96,8 +102,9 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 		if err == nil {
 			listed, err = state.ListPauses(limited, notes)
 		}
-		if cancel(); err != nil {
-			continue // each pause is read, and that reports the error
+		cancel()
+		if err != nil {
+			continue // pollPause reads each of these pauses, and logs the error
 		}
 		for _, c := range sharing {
 			versions[c.Name] = cmp.Or(listed[c.Name], "none")
@@ -106,7 +113,8 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 	return versions
 }
 
-// pollPause reads the pause of one cluster, and updates seen. It reports whether nothing is left to do until the pause changes.
+// pollPause reads the pause of one cluster, queues a reconcile if it differs from seen, and updates seen. It also audits new
+// events. It returns true if nothing is left to do until the pause changes again.
 func (r *repository) pollPause(ctx context.Context, c *controller, cluster desired.Cluster, commit string, seen *pauseVersion) bool {
 	s := r.service
 	limited, cancel := context.WithTimeout(ctx, pauseTimeout)
@@ -117,8 +125,8 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		doc, err = store.PauseState(limited)
 	}
 	if err != nil {
-		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err) // its reconciles report that
-		seen.since = "unknown"                                                      // so that they are retried as soon as it can be read
+		r.log.Debug("cannot read the pause", "cluster", cluster.Name, "error", err) // the cluster's reconciles report it
+		seen.since = "unknown"                                                      // forces a reconcile once the pause is readable
 		return false
 	}
 	s.board.SetPause(cluster.Name, doc.Pause)
@@ -133,10 +141,10 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 		lastEvent = doc.Unaudited[n-1].ID
 	}
 	if since != seen.since || lastEvent != "" && lastEvent != seen.lastEvent {
-		c.start(ctx, cluster.Name, schedule.Retry)
+		c.enqueueByName(ctx, cluster.Name, schedule.Retry)
 	}
 	*seen = pauseVersion{since: since, lastEvent: lastEvent}
-	if len(doc.Unaudited) == 0 || commit == "" { // a record belongs to a commit
+	if len(doc.Unaudited) == 0 || commit == "" { // an audit record needs a commit
 		return len(doc.Unaudited) == 0
 	}
 	if err := r.auditPauses(limited, store, cluster.Name, commit, doc.Unaudited); err != nil {
@@ -147,7 +155,8 @@ func (r *repository) pollPause(ctx context.Context, c *controller, cluster desir
 	return false
 }
 
-// auditPauses moves events to the audit log. If it is interrupted it can be repeated, for a record has its event's ID.
+// auditPauses moves pause and resume events from the state store to the audit log. It is safe to repeat after an interruption,
+// because each record has the ID of its event.
 func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluster, commit string, events []state.Event) error {
 	for _, e := range events {
 		err := r.auditLog.Append(audit.Record{
@@ -162,8 +171,9 @@ func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluste
 	return store.MarkAudited(ctx, events)
 }
 
-// snapshot returns the clusters by name, and the commit that counts; empty if there is none yet.
-func (s *controller) snapshot() (clusters map[string]desired.Cluster, commit string) {
+// snapshotClusters returns the managed clusters by name, and the hash of the head. The hash is empty before the first commit is
+// accepted.
+func (s *controller) snapshotClusters() (clusters map[string]desired.Cluster, commit string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clusters = map[string]desired.Cluster{}
@@ -173,22 +183,22 @@ func (s *controller) snapshot() (clusters map[string]desired.Cluster, commit str
 	return clusters, s.head.Hash
 }
 
-// clusters are those that the ref's controller reconciles now.
-func (r *repository) clusters() map[string]desired.Cluster {
+// managedClusters returns the clusters that the ref's controller reconciles, by name. It returns nil before the controller runs.
+func (r *repository) managedClusters() map[string]desired.Cluster {
 	c := r.controller.Load()
 	if c == nil {
 		return nil
 	}
-	clusters, _ := c.snapshot()
+	clusters, _ := c.snapshotClusters()
 	return clusters
 }
 
-// findCluster returns a nil ref if this service does not reconcile the cluster.
+// findCluster returns the named cluster and the ref that manages it. The ref is nil if this service does not manage the cluster.
 func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
 	if repos := s.repos.Load(); repos != nil {
 		for _, r := range *repos {
-			for _, ref := range r.refs() {
-				if cluster, found := ref.clusters()[name]; found {
+			for _, ref := range r.allRefs() {
+				if cluster, found := ref.managedClusters()[name]; found {
 					return ref, cluster
 				}
 			}
@@ -197,7 +207,8 @@ func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
 	return nil, desired.Cluster{}
 }
 
-// clusterStore prefers the manifests that the service has accepted to those of the branch's head.
+// clusterStore opens the state store of a cluster. If the service manages a cluster of that name, it uses the location from the
+// accepted commit rather than that in c.
 func (s *Service) clusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error) {
 	if ref, accepted := s.findCluster(c.Name); ref != nil {
 		c = accepted
@@ -205,7 +216,8 @@ func (s *Service) clusterStore(ctx context.Context, c desired.Cluster) (*state.S
 	return s.access.ClusterStore(ctx, c)
 }
 
-// onCommand acts at once on a command that this process has carried out.
+// onCommand is called after this process has carried out a user's command for a cluster. It schedules a reconcile, and polls the
+// pauses immediately.
 func (s *Service) onCommand(cluster string) {
 	if ref, _ := s.findCluster(cluster); ref != nil {
 		ref.schedule.Waits(cluster, 0)
@@ -216,9 +228,9 @@ func (s *Service) onCommand(cluster string) {
 	}
 }
 
-// pauseButton makes the handler of a button in the UI from [state.Store.SetPause] or [state.Store.Resume]; nil for a
-// plan-only service.
-func (s *Service) pauseButton(change func(*state.Store, context.Context, state.Request) (*state.Pause, error)) func(context.Context, string, state.Request) error {
+// newPauseHandler returns the handler of the UI's pause or resume button. change is [state.Store.SetPause] or
+// [state.Store.Resume]. It returns nil for a plan-only service.
+func (s *Service) newPauseHandler(change func(*state.Store, context.Context, state.Request) (*state.Pause, error)) func(context.Context, string, state.Request) error {
 	if s.cfg.PlanOnly {
 		return nil
 	}
@@ -236,7 +248,7 @@ func (s *Service) pauseButton(change func(*state.Store, context.Context, state.R
 		if _, err := change(store, ctx, request); err != nil {
 			return err
 		}
-		if pause, err := store.Pause(ctx); err == nil { // else the next poll shows it
+		if pause, err := store.Pause(ctx); err == nil { // after an error, the next poll updates the UI
 			s.board.SetPause(name, pause)
 		}
 		s.onCommand(name)

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// poll reads the head of the branch, and returns the clusters whose manifests changed. The error is Git's.
+// poll fetches the head of the branch, and returns the clusters whose manifests have changed. An error comes from Git.
 func (s *controller) poll(ctx context.Context) ([]string, error) {
 	commit, err := s.cfg.Repository.Head(ctx)
 	if err != nil {
@@ -29,26 +29,27 @@ func (s *controller) poll(ctx context.Context) ([]string, error) {
 	if err := s.exchangeReports(ctx); err != nil {
 		return nil, err
 	}
-	return s.advance(ctx, commit), nil
+	return s.advanceHead(ctx, commit), nil
 }
 
-// advance moves to a commit, if it may be applied.
-func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []string {
+// advanceHead makes a commit the controller's head, unless its signatures are refused or it cannot be read. It returns the
+// clusters that need a reconcile.
+func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []string {
 	s.mu.Lock()
-	unmoved := commit.Hash == s.head.Hash || commit.Hash == s.refused
+	alreadySeen := commit.Hash == s.head.Hash || commit.Hash == s.refusedHead
 	s.mu.Unlock()
-	if unmoved {
+	if alreadySeen {
 		return s.rereadIfNeeded(ctx)
 	}
-	if was := s.rewrittenHead(commit); was != "" {
-		s.reportForcePush(ctx, commit, was)
+	if dropped := s.findDroppedHead(commit); dropped != "" {
+		s.reportForcePush(ctx, commit, dropped)
 	}
-	commit, apply := s.verifyCommit(ctx, commit)
-	if !apply {
+	commit, mayApply := s.verifyCommit(ctx, commit)
+	if !mayApply {
 		return nil
 	}
-	book, read := s.readRules(ctx, commit)
-	if !read {
+	book, readable := s.readRules(ctx, commit)
+	if !readable {
 		return nil
 	}
 	changed := s.acceptCommit(ctx, commit, book)
@@ -58,8 +59,8 @@ func (s *controller) advance(ctx context.Context, commit gitrepo.Commit) []strin
 	return changed
 }
 
-// rereadIfNeeded reads the commit that counts once more, if another repository claimed one of its clusters or gave
-// one up, or if kops could not be run on its templates.
+// rereadIfNeeded accepts the current head again if another repository has claimed or released one of its clusters, or if kops
+// could not be run on its templates. It returns the clusters that need a reconcile.
 func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
@@ -68,13 +69,14 @@ func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 		retry = retry || u.Retry
 	}
 	s.mu.Unlock()
-	if !s.cfg.Claimant.disputed() && !retry || head.Hash == "" {
+	if !s.cfg.Claimant.hasStaleClaims() && !retry || head.Hash == "" {
 		return nil
 	}
 	return s.acceptCommit(ctx, head, s.cfg.Promotion.Current())
 }
 
-// acceptCommit makes the manifests of a commit those that count.
+// acceptCommit reads the manifests of a commit, reports their problems, and makes the commit the controller's head. It returns
+// the sorted names of the clusters that need a reconcile. If the commit cannot be read, the head stays as it is.
 func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var foreign map[string]promotion.Cluster
 	units, err := s.manifests.At(commit.Hash, book.Rules.StateStore)
@@ -97,28 +99,29 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	old := s.units
 	s.mu.Unlock()
 	if old == nil && commit.Previous != "" {
-		// What an earlier process saw last tells of manifests that vanished while no service ran. It may be gone.
+		// The commit that the previous process saw last shows which manifests were removed while no service ran. The error is
+		// ignored, because that commit may no longer exist.
 		old, _ = s.manifests.At(commit.Previous, book.Rules.StateStore)
-		s.dropForeignClusters(old)
+		s.dropOtherRefsClusters(old)
 	}
-	s.dropForeignClusters(units)
+	s.dropOtherRefsClusters(units)
 	if err := s.refuseDuplicateClusters(units); err != nil {
 		s.cfg.Log.Error("nothing is taken from this commit, for it cannot be noted what it describes", "commit", commit.Hash, "error", err)
 		return nil
 	}
 	s.mu.Lock()
 	s.foreign = foreign
-	members := s.members(units)
+	members := s.clustersToManage(units)
 	s.mu.Unlock()
 	s.reportManifests(ctx, commit.Hash, old, units, members)
 	s.cfg.OnHead(commit, units, slices.Sorted(maps.Keys(members)))
 
 	s.mu.Lock()
-	changed := s.replaceMembers(units, members)
+	changed := s.replaceClusters(units, members)
 	before := s.cfg.Promotion.Current()
 	s.units = units
 	changed = append(changed, s.acceptRules(commit, book)...)
-	s.markTouched(changed, before, book)
+	s.markAffected(changed, before, book)
 	s.head = commit
 	s.mu.Unlock()
 	s.postRollUp(ctx)
@@ -126,30 +129,33 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	return slices.Compact(changed)
 }
 
-// dropForeignClusters drops the clusters that are followed elsewhere, and the units that hold no others.
-func (s *controller) dropForeignClusters(units map[string]manifests.Unit) {
+// dropOtherRefsClusters removes from units the clusters that another ref of the repository manages. It also removes the units
+// that have no cluster left.
+func (s *controller) dropOtherRefsClusters(units map[string]manifests.Unit) {
 	if s.cfg.Own == nil {
 		return
 	}
 	for path, u := range units {
-		had := len(u.Clusters)
+		countBefore := len(u.Clusters)
 		u.Clusters = slices.DeleteFunc(slices.Clone(u.Clusters), func(c desired.Cluster) bool { return !s.cfg.Own(c.Name) })
-		if units[path] = u; had > 0 && len(u.Clusters) == 0 {
+		units[path] = u
+		if countBefore > 0 && len(u.Clusters) == 0 {
 			delete(units, path)
 		}
 	}
 }
 
-// refuseDuplicateClusters refuses every unit with a cluster that another repository of this service owns.
+// refuseDuplicateClusters claims the clusters of the units for this repository. It adds an error to each unit with a cluster that
+// another repository of this service owns.
 func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) error {
 	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
-	rivals, err := s.cfg.Claimant.claim(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
+	owners, err := s.cfg.Claimant.updateClaims(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
 	if err != nil {
 		return err
 	}
 	for path, u := range units {
 		for _, c := range u.Clusters {
-			if others := rivals[c.Name]; len(others) > 0 {
+			if others := owners[c.Name]; len(others) > 0 {
 				units[path] = units[path].Refuse(path, fmt.Sprintf("cluster %s is described in this repository and in %s; keep one", c.Name, strings.Join(others, " and ")))
 			}
 		}
@@ -159,12 +165,12 @@ func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) er
 
 const manifestsPrefix = "quorate/manifests/"
 
-// manifestsContext is the context of the status for the manifests at a path.
+// manifestsContext returns the context of the commit status for the manifests at a path.
 func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
 
-// reportManifests posts what is wrong with the manifests of the commit: problems, and
-// clusters whose manifest is gone.
-func (s *controller) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]member) {
+// reportManifests posts a status for each unit that is invalid or has become valid again. It also reports the clusters whose
+// manifests were removed or moved to another shard.
+func (s *controller) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
@@ -173,11 +179,11 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 				s.cfg.Log.Error("problem", "at", p.String())
 			}
 		} else if len(old[path].Errors()) == 0 {
-			continue // it was valid and is: there is nothing new to post
+			continue // it is still valid, so there is nothing new to post
 		}
 		s.postStatus(ctx, status)
 	}
-	now := manifests.Clusters(units)
+	current := manifests.Clusters(units)
 	before := manifests.Clusters(old)
 	s.mu.Lock()
 	for name, m := range s.clusters {
@@ -194,39 +200,41 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 	s.mu.Unlock()
 	paths := manifests.Paths(old)
 	for name, c := range before {
-		_, described := now[name]
-		next, held := members[name]
-		held = held && !errors.Is(next.skip, errManifestGone)
-		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // they may still describe it
-		if !described && !held && !invalid {
+		_, described := current[name]
+		next, stillManaged := members[name]
+		stillManaged = stillManaged && !errors.Is(next.skipErr, errManifestGone)
+		invalid := slices.ContainsFunc(paths[name], func(path string) bool { return len(units[path].Errors()) > 0 }) // invalid manifests may still describe the cluster
+		if !described && !stillManaged && !invalid {
 			s.startRemovalReport(ctx, commit, c)
 		}
 	}
 }
 
-// replaceMembers installs the members and returns those whose manifests are new or changed. A running reconcile goes on with
-// what it began, and is followed by another.
-func (s *controller) replaceMembers(units map[string]manifests.Unit, members map[string]member) []string {
+// replaceClusters replaces the set of managed clusters, and returns the names of those whose manifests are new or changed. A
+// running reconcile finishes with the manifests that it started with, and another follows it. The caller must hold s.mu.
+func (s *controller) replaceClusters(units map[string]manifests.Unit, members map[string]managedCluster) []string {
 	var changed []string
-	clusters := map[string]*member{}
+	clusters := map[string]*managedCluster{}
 	for name, next := range members {
 		m, known := s.clusters[name]
 		if !known {
-			m = &member{}
+			m = &managedCluster{}
 		}
-		if !known || m.unit != next.unit || s.units[next.unit].Hash != units[next.unit].Hash || (m.skip == nil) != (next.skip == nil) {
+		filesChanged := m.unit != next.unit || s.units[next.unit].Hash != units[next.unit].Hash
+		validityChanged := (m.skipErr == nil) != (next.skipErr == nil)
+		if !known || filesChanged || validityChanged {
 			changed = append(changed, name)
 		}
 		m.want = next.want
 		m.unit = next.unit
-		m.skip = next.skip
-		m.files = units[next.unit].Hash
+		m.skipErr = next.skipErr
+		m.filesHash = units[next.unit].Hash
 		clusters[name] = m
 		s.scheduleDrift(name, m.want.Policy.DriftSchedule)
 	}
 	for name := range s.clusters {
 		if clusters[name] == nil {
-			s.forget(name)
+			s.forgetCluster(name)
 		}
 	}
 	s.clusters = clusters
@@ -235,14 +243,15 @@ func (s *controller) replaceMembers(units map[string]manifests.Unit, members map
 	return changed
 }
 
-// scheduleDrift gives a cluster its own schedule of checks for drift.
-func (s *controller) scheduleDrift(cluster, line string) {
-	if err := s.cfg.Schedule.ChecksDrift(cluster, line); err != nil {
+// scheduleDrift sets a cluster's own cron schedule for drift checks. If cron is empty or invalid, the cluster is checked together
+// with all others.
+func (s *controller) scheduleDrift(cluster, cron string) {
+	if err := s.cfg.Schedule.ChecksDrift(cluster, cron); err != nil {
 		s.cfg.Log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
 	}
 }
 
-// statusContext makes a path fit for a status context, which has no spaces.
+// statusContext turns a path into a part of a status context, which must not contain spaces or unprintable characters.
 func statusContext(path string) string {
 	if path == "" || path == "." {
 		return "root"

@@ -17,34 +17,35 @@ import (
 const (
 	// defaultHealthInterval is the time between two probes of a cluster.
 	defaultHealthInterval = 30 * time.Second
-	// staleAfterIntervals is when health that could not be observed again becomes unknown.
+	// staleAfterIntervals is the number of probe intervals after which health that was not observed again becomes Unknown.
 	staleAfterIntervals = 4
-	// healthWorkers probe healthy clusters, in a little over a second each. The queue lets eight times as many wait for
-	// clusters that do not answer, so the interval holds for 100 clusters even if all of them hang.
+	// healthWorkers is how many probes run at once. A healthy cluster takes a little over a second. The queue lets eight times as
+	// many probes wait for clusters that do not answer, so the interval is kept for 100 clusters even if all of them hang.
 	healthWorkers = 16
-	// probeTimeout bounds a probe, with its requests to AWS.
+	// probeTimeout bounds a probe, including its requests to AWS.
 	probeTimeout = 90 * time.Second
 )
 
-// watchHealth probes each cluster once in an interval, whatever its reconciles do. The probes are spread evenly.
+// watchHealth probes the health of each cluster once per interval, independently of its reconciles, until ctx ends. The probes
+// are spread evenly over the interval. A change of health triggers a reconcile.
 func (r *repository) watchHealth(ctx context.Context, c *controller) {
 	interval := cmp.Or(r.service.cfg.HealthInterval, defaultHealthInterval)
-	var probing sync.Map // of the clusters whose probe is queued or running
-	for round := time.Now(); sleepUntil(ctx, round); round = later(round.Add(interval), time.Now()) {
-		clusters := c.locations()
+	var probing sync.Map // the names of the clusters whose probe is queued or running
+	for round := time.Now(); sleepUntil(ctx, round); round = laterTime(round.Add(interval), time.Now()) {
+		clusters := c.probeTargets()
 		for i, name := range slices.Sorted(maps.Keys(clusters)) {
 			if !sleepUntil(ctx, round.Add(interval*time.Duration(i)/time.Duration(len(clusters)))) {
 				return
 			}
 			if _, isLate := probing.LoadOrStore(name, true); isLate {
-				r.publisher.refresh(ctx, name, staleAfterIntervals*interval)
+				r.publisher.republish(ctx, name, staleAfterIntervals*interval)
 				continue
 			}
 			c.tasks.Add(1)
-			r.service.healthProbes.Add(ctx, r.title()+"/"+name, queue.Check, func(job context.Context) {
+			r.service.healthProbes.Add(ctx, r.refTitle()+"/"+name, queue.Check, func(job context.Context) {
 				defer c.tasks.Done()
 				defer probing.Delete(name)
-				if r.probe(job, c, clusters[name], interval) {
+				if r.probeHealth(job, c, clusters[name], interval) {
 					c.reconcileNow(ctx, name)
 				}
 			})
@@ -52,26 +53,26 @@ func (r *repository) watchHealth(ctx context.Context, c *controller) {
 	}
 }
 
-// probe reports whether the health of the cluster has changed.
-func (r *repository) probe(ctx context.Context, c *controller, cluster desired.Cluster, interval time.Duration) bool {
+// probeHealth observes and publishes the health of a cluster, and reports whether it has changed.
+func (r *repository) probeHealth(ctx context.Context, c *controller, cluster desired.Cluster, interval time.Duration) bool {
 	s := r.service
-	if ctx.Err() != nil || !c.manages(cluster.Name) {
+	if ctx.Err() != nil || !c.isManaged(cluster.Name) {
 		return false
 	}
-	if observedAt := r.publisher.refresh(ctx, cluster.Name, 0); s.access.Now().Sub(observedAt) < interval/3 {
+	if observedAt := r.publisher.republish(ctx, cluster.Name, 0); s.access.Now().Sub(observedAt) < interval/3 {
 		return false // a reconcile has just observed it
 	}
 	limited, cancel := context.WithTimeout(access.WithCachedKeys(ctx), probeTimeout)
 	defer cancel()
 	report := s.reconciler.Probe(limited, cluster)
 	s.access.Disconnect(cluster.Name)
-	if ctx.Err() != nil || !c.manages(cluster.Name) { // a shutdown fails probes
+	if ctx.Err() != nil || !c.isManaged(cluster.Name) { // a shutdown makes probes fail
 		return false
 	}
 	return r.publisher.setHealth(ctx, cluster.Name, report)
 }
 
-// sleepUntil returns false if ctx ends first.
+// sleepUntil waits until the given time. It returns false if ctx has ended.
 func sleepUntil(ctx context.Context, moment time.Time) bool {
 	select {
 	case <-ctx.Done():
@@ -80,15 +81,16 @@ func sleepUntil(ctx context.Context, moment time.Time) bool {
 	return ctx.Err() == nil
 }
 
-func later(a, b time.Time) time.Time {
+func laterTime(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}
 	return b
 }
 
-// locations are where the clusters were last accepted. One that never was has nothing to probe.
-func (s *controller) locations() map[string]desired.Cluster {
+// probeTargets returns the managed clusters by name, each with the location at which it was last accepted. A cluster that was
+// never accepted is left out, because there is nothing to probe.
+func (s *controller) probeTargets() map[string]desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clusters := map[string]desired.Cluster{}
@@ -100,7 +102,7 @@ func (s *controller) locations() map[string]desired.Cluster {
 	return clusters
 }
 
-func (s *controller) manages(cluster string) bool {
+func (s *controller) isManaged(cluster string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.clusters[cluster] != nil

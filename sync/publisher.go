@@ -17,29 +17,29 @@ import (
 	"github.com/quorate/quorate/sync/view/web"
 )
 
-// A publisher has the current status of each cluster of a ref. It hands every change to the UI, the metrics, the notifier,
-// the log, the audit log and the state store, so that they agree.
+// A publisher stores the current status of each cluster of a ref. It sends every change to the UI, the metrics, the notifier, the
+// log, the audit log and the state store, so that they all agree.
 type publisher struct {
 	repo *repository
 
 	mu       sync.Mutex
 	clusters map[string]*publication
-	// failedPolls counts the polls of Git in a row that failed, and pollError is the last error.
+	// failedPolls counts the consecutive failed polls of Git, and pollError is the last error.
 	failedPolls int
 	pollError   error
 }
 
-// A publication is the status of one cluster. Its lock keeps the outputs in order.
+// A publication is the published status of one cluster. Its lock ensures that the outputs receive updates in order.
 type publication struct {
 	mu     sync.Mutex
 	status status.Status
 	commit web.Commit
-	// digest and paused are those of [status.Stored].
+	// digest and paused are [status.Stored.Digest] and [status.Stored.Paused].
 	digest string
 	paused bool
-	// store is the cluster whose state store gets the status; zero unless the last reconcile had its lease.
-	store desired.Cluster
-	// storedKey stands for the status that is there.
+	// storeTarget is the cluster to whose state store the status is written. It is zero unless the last reconcile had the lease.
+	storeTarget desired.Cluster
+	// storedKey identifies the status that was last written to the state store.
 	storedKey string
 }
 
@@ -47,8 +47,9 @@ func newPublisher(r *repository) *publisher {
 	return &publisher{repo: r, clusters: map[string]*publication{}}
 }
 
-// find returns the publication of a cluster, and why Git cannot be read. A single failed poll does not count.
-func (p *publisher) find(cluster string) (_ *publication, repositoryFailure condition.Condition) {
+// getOrCreate returns the publication of a cluster. If at least two consecutive polls of Git have failed, it also returns a
+// condition that says why.
+func (p *publisher) getOrCreate(cluster string) (_ *publication, repositoryFailure condition.Condition) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.clusters[cluster] == nil {
@@ -60,16 +61,17 @@ func (p *publisher) find(cluster string) (_ *publication, repositoryFailure cond
 	return p.clusters[cluster], repositoryFailure
 }
 
-func (p *publisher) current(cluster string) status.Status {
-	entry, failure := p.find(cluster)
+// currentStatus returns the status of a cluster as it is published.
+func (p *publisher) currentStatus(cluster string) status.Status {
+	entry, failure := p.getOrCreate(cluster)
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
 	return entry.status.WithRepositoryFailure(failure)
 }
 
-// update changes the publication of a cluster, and publishes it.
-func (p *publisher) update(ctx context.Context, cluster string, change func(*publication)) {
-	entry, failure := p.find(cluster)
+// updateAndPublish applies change to the publication of a cluster, and sends the resulting status to all outputs.
+func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change func(*publication)) {
+	entry, failure := p.getOrCreate(cluster)
 	entry.mu.Lock()
 	defer entry.mu.Unlock()
 	change(entry)
@@ -84,38 +86,39 @@ func (p *publisher) update(ctx context.Context, cluster string, change func(*pub
 	for _, event := range s.notifier.Observe(current) {
 		p.recordEvent(ctx, current, event)
 	}
-	p.store(ctx, entry, current)
+	p.writeToStateStore(ctx, entry, current)
 }
 
 // setReconciled publishes the status of a reconcile.
 func (p *publisher) setReconciled(ctx context.Context, t task, next status.Status, hadLease bool) {
 	commit := p.repo.describeCommit(t.commit)
-	p.update(ctx, next.Name, func(entry *publication) {
+	p.updateAndPublish(ctx, next.Name, func(entry *publication) {
 		entry.commit = commit
 		entry.paused = next.Reconcile.Paused
 		entry.digest = ""
-		if t.skip == nil {
+		if t.skipErr == nil {
 			entry.digest = t.cluster.Digest
 		}
-		entry.store = desired.Cluster{}
+		entry.storeTarget = desired.Cluster{}
 		if hadLease {
-			entry.store = clusterAt(locationOf(t.cluster))
+			entry.storeTarget = clusterAt(locationOf(t.cluster))
 		}
-		entry.replace(next)
+		entry.replaceStatus(next)
 	})
 }
 
-// setChecked publishes a quick check, which has found the cluster as it was.
+// setChecked publishes the result of a quick check that found no change. Only the commit is updated.
 func (p *publisher) setChecked(ctx context.Context, cluster, hash string) {
 	commit := p.repo.describeCommit(hash)
-	p.update(ctx, cluster, func(entry *publication) {
+	p.updateAndPublish(ctx, cluster, func(entry *publication) {
 		entry.commit = commit
 		entry.status.Commit = hash
 	})
 }
 
-// replace keeps what a failed reconcile could not find out, and health that is newer.
-func (entry *publication) replace(next status.Status) {
+// replaceStatus stores the status of a reconcile. It keeps the previous region and Kubernetes version if a failed reconcile could
+// not determine them, and the previous health if that is newer.
+func (entry *publication) replaceStatus(next status.Status) {
 	last := entry.status
 	if next.Kubernetes == "" {
 		next.Region = last.Region
@@ -124,13 +127,13 @@ func (entry *publication) replace(next status.Status) {
 	if next.Health.ObservedAt.IsZero() || next.Health.ObservedAt.Before(last.Health.ObservedAt) {
 		next.Health = last.Health
 	}
-	next.Reconcile = status.Reconcile{Gone: next.Reconcile.Gone} // the rest refers to the whole plan
+	next.Reconcile = status.Reconcile{Gone: next.Reconcile.Gone} // the other fields would keep the whole plan in memory
 	entry.status = next
 }
 
-// setHealth publishes a probe. It reports whether the state or the quorum is another than before.
+// setHealth publishes the result of a health probe. It reports whether the health state or the quorum has changed.
 func (p *publisher) setHealth(ctx context.Context, cluster string, report health.Report) (changed bool) {
-	p.update(ctx, cluster, func(entry *publication) {
+	p.updateAndPublish(ctx, cluster, func(entry *publication) {
 		before := entry.status.Health
 		entry.status = entry.status.WithHealth(report)
 		changed = !before.ObservedAt.IsZero() && !before.HasSameState(entry.status.Health)
@@ -138,10 +141,10 @@ func (p *publisher) setHealth(ctx context.Context, cluster string, report health
 	return changed
 }
 
-// refresh publishes the status again, because events become due with time. Health that is older than
-// maxAge becomes unknown, unless that is zero.
-func (p *publisher) refresh(ctx context.Context, cluster string, maxAge time.Duration) (observedAt time.Time) {
-	p.update(ctx, cluster, func(entry *publication) {
+// republish publishes the status of a cluster again, because some events become due only with time. If maxAge is not zero, health
+// older than maxAge becomes Unknown. It returns when the health was last observed.
+func (p *publisher) republish(ctx context.Context, cluster string, maxAge time.Duration) (observedAt time.Time) {
+	p.updateAndPublish(ctx, cluster, func(entry *publication) {
 		if observedAt = entry.status.Health.ObservedAt; maxAge > 0 && !observedAt.IsZero() {
 			entry.status.Health = entry.status.Health.Expire(p.repo.service.access.Now(), maxAge)
 		}
@@ -149,17 +152,18 @@ func (p *publisher) refresh(ctx context.Context, cluster string, maxAge time.Dur
 	return observedAt
 }
 
-// setPolled takes the result of a poll of Git. Statuses show it from their next refresh on.
+// setPolled records the result of a poll of Git. Each status reflects it the next time that it is published.
 func (p *publisher) setPolled(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pollError = err
-	if p.failedPolls++; err == nil {
+	p.failedPolls++
+	if err == nil {
 		p.failedPolls = 0
 	}
 }
 
-func (p *publisher) forget(cluster string) {
+func (p *publisher) forgetCluster(cluster string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.clusters, cluster)
@@ -167,7 +171,7 @@ func (p *publisher) forget(cluster string) {
 
 var eventLevels = map[status.EventKind]slog.Level{status.EventDown: slog.LevelError, status.EventRecovered: slog.LevelInfo}
 
-// recordEvent writes an event to the log, and to the audit log. The next poll pushes that.
+// recordEvent writes a change of status to the log and to the audit log. The next poll pushes the audit log.
 func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.Event) {
 	level, known := eventLevels[e.Kind]
 	if !known {
@@ -175,7 +179,7 @@ func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.E
 	}
 	r := p.repo
 	r.log.Log(ctx, level, "status changed", "cluster", s.Name, "event", e.Kind, "health", s.Health.State, "sync", s.Sync, "cause", e.Cause, "remedy", e.Remedy, "code", e.Code)
-	if r.service.cfg.PlanOnly || s.Commit == "" { // a record belongs to a commit
+	if r.service.cfg.PlanOnly || s.Commit == "" { // an audit record needs a commit
 		return
 	}
 	prefix := string(e.Kind) + ": "
@@ -188,18 +192,19 @@ func (p *publisher) recordEvent(ctx context.Context, s status.Status, e status.E
 	}
 }
 
-// store writes the status where commands without --server find it. A failure is retried with the next update.
-func (p *publisher) store(ctx context.Context, entry *publication, current status.Status) {
-	key := fmt.Sprint(entry.digest, entry.paused, storedKey(current))
-	if entry.store.Name == "" || key == entry.storedKey || ctx.Err() != nil {
+// writeToStateStore saves a changed status in the cluster's state store, where commands without --server read it. A failed write
+// is retried with the next update.
+func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, current status.Status) {
+	key := fmt.Sprint(entry.digest, entry.paused, statusFingerprint(current))
+	if entry.storeTarget.Name == "" || key == entry.storedKey || ctx.Err() != nil {
 		return
 	}
 	s := p.repo.service
 	current.Layout = status.Layout{}
 	doc := status.Stored{Status: current, Digest: entry.digest, Paused: entry.paused, Service: s.elector.Folder()}
-	ctx, cancel := context.WithTimeout(ctx, postLimit)
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
-	store, err := s.access.ClusterStore(ctx, entry.store)
+	store, err := s.access.ClusterStore(ctx, entry.storeTarget)
 	if err == nil {
 		err = state.Put(ctx, store, status.Document, doc)
 	}
@@ -210,8 +215,9 @@ func (p *publisher) store(ctx context.Context, entry *publication, current statu
 	entry.storedKey = key
 }
 
-// storedKey leaves out the wording, the times and the workers that are starting, so that an unchanged cluster costs no write.
-func storedKey(s status.Status) string {
+// statusFingerprint returns a string that changes only when a status is worth storing again. It leaves out wording, timestamps
+// and worker nodes that are starting, so that an unchanged cluster causes no write.
+func statusFingerprint(s status.Status) string {
 	var key strings.Builder
 	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Health.State, s.Health.Starting)
 	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.Code, c.About) }
@@ -224,7 +230,7 @@ func storedKey(s status.Status) string {
 	}
 	if s.Sync == status.Blocked || s.Sync == status.Paused {
 		key.WriteString(s.Commit)
-		key.WriteString(s.SyncReason().Remedy()) // it may have a new ID to confirm
+		key.WriteString(s.SyncReason().Remedy()) // the remedy may contain a new ID to confirm
 	}
 	return key.String()
 }

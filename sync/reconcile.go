@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// plan plans for a cluster, and changes nothing.
-func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
+// planCluster computes the plan for a cluster without changing anything.
+func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 	c = r.approvals.WithRollouts(c)
 	planner, err := r.service.access.Planner(ctx, c)
 	if err != nil {
@@ -29,16 +29,16 @@ func (r *repository) plan(ctx context.Context, c desired.Cluster) (reconcile.Pla
 	return planner.Plan(ctx, c)
 }
 
-// reconcile runs one reconcile, and publishes its status.
-func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
+// reconcileAndPublish runs one reconcile, and publishes its status to the rollout records, the metrics and the publisher.
+func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
 	s := r.service
 	c := t.cluster
 	began := time.Now()
-	result := r.reconcileClaimed(ctx, t)
+	result := r.reconcileWithClaims(ctx, t)
 	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
-	isElsewhere := t.skip == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
-	if isElsewhere && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
-		// The commit points to another region or state store, perhaps by a typo. The cluster is still where it was.
+	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
+	if locationChanged && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
+		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster where it was accepted.
 		accepted := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)})
 		result.Report = accepted.Report
 		result.Status.Health = accepted.Status.Health
@@ -52,7 +52,7 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	}
 	r.updateRollout(ctx, t, result)
 	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.Due(c.Name))
-	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown fails probes and steps
+	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
 	switch {
@@ -64,23 +64,23 @@ func (r *repository) reconcile(ctx context.Context, t task) reconcile.Result {
 	return result
 }
 
-// quickCheck is [reconcile.Reconciler.QuickCheck].
+// quickCheck runs [reconcile.Reconciler.QuickCheck] with cached keys, and then closes the connections to the cluster.
 func (r *repository) quickCheck(ctx context.Context, c desired.Cluster, b *reconcile.Baseline) (reconcile.Result, error) {
 	defer r.service.access.Disconnect(c.Name)
 	return r.service.reconciler.QuickCheck(access.WithCachedKeys(ctx), reconcile.Request{Cluster: c, Source: rolloutSource{r, c}}, b)
 }
 
-// publishQuickCheck updates the UI and the metrics.
+// publishQuickCheck updates the UI and the metrics after a quick check that found no change.
 func (r *repository) publishQuickCheck(ctx context.Context, c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
 	r.service.metrics.Reconciled(result.Status, took, time.Now(), r.schedule.Due(c.Name))
 	r.publisher.setChecked(ctx, c.Name, commit)
 }
 
-// reconcileClaimed applies nothing of manifests that claim what belongs to another cluster. The cluster is then only checked and
-// repaired where it was last accepted.
-func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skip, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
-	if t.skip != nil {
+// reconcileWithClaims reserves the cluster's claims, and then reconciles it. If the manifests claim something that belongs to
+// another cluster, they are not applied. The cluster is then only checked and repaired where it was last accepted.
+func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
+	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skipErr, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
+	if t.skipErr != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}
 	if req.Skip = r.reserveClaims(ctx, t.cluster); req.Skip != nil && t.accepted != locationOf(t.cluster) {
@@ -88,17 +88,18 @@ func (r *repository) reconcileClaimed(ctx context.Context, t task) reconcile.Res
 	}
 	result := r.reconcileUnderLease(ctx, req)
 	if result.Mode.Proceeds() {
-		r.logUnsavedClaims(r.claims.accept(r.title(), t.cluster))
+		r.logUnsavedClaims(r.claims.recordAccepted(r.refTitle(), t.cluster))
 	}
 	return result
 }
 
-// reconcileUnderLease still observes the cluster's health if the lease cannot be had.
+// reconcileUnderLease acquires the cluster's lease and runs the reconciler. If the lease cannot be acquired, nothing is changed,
+// but the cluster's health is still observed.
 func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
 	req.Source = rolloutSource{r, req.Cluster}
 	if req.Skip != nil {
-		req.Commit = "" // it is not applied, so the lease must not name it
+		req.Commit = "" // the commit is not applied, so the lease must not name it
 	}
 	if !s.cfg.PlanOnly {
 		held, err := r.acquireLease(ctx, req.Cluster, req.Commit)
@@ -115,7 +116,7 @@ func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Requ
 	return s.reconciler.Run(ctx, req)
 }
 
-// EvaluateRules applies quorate.yaml.
+// EvaluateRules decides by the rules in quorate.yaml whether a plan may proceed.
 func (r *repository) EvaluateRules(ctx context.Context, req promotion.Request) promotion.Decision {
 	return r.promotion.Decide(ctx, req)
 }
@@ -138,32 +139,34 @@ func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
 	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
-// HealthChecks is [promotion.Promotion.HealthChecks].
+// HealthChecks returns the health checks that quorate.yaml defines for the cluster.
 func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error) {
 	return r.promotion.HealthChecks(c.Name, c.File)
 }
 
 // RecordStart opens the audit record of a reconcile.
 func (r *repository) RecordStart(result reconcile.Result, commit string) error {
-	author, _ := r.git.Author(commit) // a missing name blocks nothing
-	return r.auditor().Begin(startRecord(result, commit, author))
+	author, _ := r.git.Author(commit) // an unknown author must not block the reconcile
+	return r.newAuditRecorder().Begin(newStartRecord(result, commit, author))
 }
 
-// AuditedIdentity is where the audit log last saw the cluster. A plan-only service has no audit log.
+// AuditedIdentity returns the account, region and VPC that the audit log last recorded for the cluster. It returns a zero
+// identity for a plan-only service, which has no audit log.
 func (r *repository) AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error) {
 	if r.service.cfg.PlanOnly {
 		return identity.Identity{}, nil
 	}
-	h, err := r.auditLog.Identity(ctx, cluster)
-	return identity.Identity{Account: h.Account, Region: h.Region, VPC: h.VPC}, err
+	audited, err := r.auditLog.Identity(ctx, cluster)
+	return identity.Identity{Account: audited.Account, Region: audited.Region, VPC: audited.VPC}, err
 }
 
-// TracksDrift is true for every repository.
+// TracksDrift returns true: drift is tracked for every cluster that is managed from Git.
 func (*repository) TracksDrift() bool { return true }
 
-// ConfirmsPlans is false: a commit says what is wanted, and not what may be removed to get there.
+// ConfirmsPlans returns false. A commit states the desired state, but does not confirm what may be removed to reach it.
 func (*repository) ConfirmsPlans() bool { return false }
 
+// onPlan shows a plan with changes in the UI, and calls the listener.
 func (s *Service) onPlan(p reconcile.Planned) {
 	if len(p.Plan.Changes) > 0 {
 		s.board.Planned(p.Render())
@@ -171,9 +174,10 @@ func (s *Service) onPlan(p reconcile.Planned) {
 	s.cfg.Listeners.OnPlan(p)
 }
 
-// onStep logs each finished step. Waits are logged once, at the end of the reconcile.
+// onStep shows a step in the UI and logs it. Only finished steps are logged above debug level, because waits are logged once, at
+// the end of the reconcile.
 func (s *Service) onStep(cluster string, o apply.Outcome) {
-	s.board.Progress(cluster, stepOf(o, false))
+	s.board.Progress(cluster, auditStepOf(o, false))
 	level := slog.LevelDebug
 	if o.State == apply.Done {
 		level = slog.LevelInfo

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// openRepositories opens every repository that is to be watched, or none.
+// openRepositories opens all configured repositories. It fails if any of them cannot be opened.
 func (s *Service) openRepositories(session *state.Session) ([]*repository, error) {
 	all := []repositories.Repository{s.cfg.Repository}
 	if s.cfg.RepositoriesFile != "" {
@@ -27,21 +27,22 @@ func (s *Service) openRepositories(session *state.Session) ([]*repository, error
 	for _, r := range all {
 		repo, err := s.openRepository(r, work, probes, session)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(r.Name), err)
+			return nil, fmt.Errorf("%s%w", errorPrefix(r.Name), err)
 		}
 		repos = append(repos, repo)
 	}
 	return repos, s.openClaims(repos, session)
 }
 
-func prefix(name string) string {
+// errorPrefix returns the prefix of errors about a named repository. It is empty for the only, unnamed repository.
+func errorPrefix(name string) string {
 	if name == "" {
 		return ""
 	}
 	return "repository " + name + ": "
 }
 
-// readRepositoriesFile reads the file that names the repositories.
+// readRepositoriesFile parses the file given with --repositories. The error lists all its problems, one per line.
 func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -58,13 +59,15 @@ func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 	return found, nil
 }
 
-// openClaims lets all refs know of each other's clusters, and of what these claim.
+// openClaims gives all refs one shared claimRegistry. With a repositories file, it also gives each ref a [Claimant], so that no
+// two repositories manage the same cluster.
 func (s *Service) openClaims(repos []*repository, session *state.Session) error {
 	var refs []*repository
 	var names []string
 	for _, repo := range repos {
-		for _, ref := range repo.refs() {
-			refs, names = append(refs, ref), append(names, ref.title())
+		for _, ref := range repo.allRefs() {
+			refs = append(refs, ref)
+			names = append(names, ref.refTitle())
 		}
 	}
 	doc, err := session.Open("cluster-claims.json")
@@ -89,13 +92,13 @@ func (s *Service) openClaims(repos []*repository, session *state.Session) error 
 		return err
 	}
 	for _, ref := range refs {
-		ref.claimant = claims.Claimant(ref.title(), func() { ref.schedule.Wake("") })
+		ref.claimant = claims.Claimant(ref.refTitle(), func() { ref.schedule.Wake("") })
 	}
 	return nil
 }
 
-// webhookHandler is where the Git hosts tell that something happened, if the service listens: anywhere for the only
-// repository, and at its name for each of several that says how its webhooks are signed.
+// webhookHandler returns the handler for the webhooks of all repositories. A single repository receives them at any path. Each of
+// several repositories receives them at /NAME, provided that it has a webhook secret.
 func (s *Service) webhookHandler(repos []*repository) (http.Handler, error) {
 	mux := http.NewServeMux()
 	if s.cfg.WebhookAddress == "" {
@@ -104,11 +107,11 @@ func (s *Service) webhookHandler(repos []*repository) (http.Handler, error) {
 	handlers := 0
 	for _, repo := range repos {
 		if repo.Name != "" && repo.WebhookSecretFile == "" {
-			continue // it is polled
+			continue // this repository is only polled
 		}
 		handler, err := newWebhookHandler(repo.Repository, repo.handleWebhook, repo.log)
 		if err != nil {
-			return nil, fmt.Errorf("%s%w", prefix(repo.Name), err)
+			return nil, fmt.Errorf("%s%w", errorPrefix(repo.Name), err)
 		}
 		mux.Handle("/"+repo.Name, handler)
 		handlers++

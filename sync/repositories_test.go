@@ -48,8 +48,8 @@ func TestSeveralRepositoriesHaveAFolderAndAPlaceForWebhooksEach(t *testing.T) {
 	}
 	var got []string
 	for _, w := range repos {
-		for _, part := range w.refs() {
-			got = append(got, part.title()+" in "+strings.TrimPrefix(part.Git.Dir, s.cfg.StateDir))
+		for _, part := range w.allRefs() {
+			got = append(got, part.refTitle()+" in "+strings.TrimPrefix(part.Git.Dir, s.cfg.StateDir))
 		}
 	}
 	want := []string{
@@ -126,7 +126,7 @@ func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
 func woken(t *testing.T, w *repository) string {
 	t.Helper()
 	drawn := ""
-	for _, part := range w.refs() {
+	for _, part := range w.allRefs() {
 		next := "."
 		for trigger := range part.schedule.Triggers(t.Context()) {
 			if trigger.Reason == schedule.Webhook {

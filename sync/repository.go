@@ -35,16 +35,17 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// A repository is one watched ref of a Git repository, with everything that the service has once for it.
+// A repository is one watched ref of a Git repository, together with the mirrors, outputs and state that the service keeps for
+// it.
 type repository struct {
 	repositories.Repository
 	service *Service
-	// dir holds its mirrors and caches.
+	// dir is the local directory for the repository's mirrors and caches.
 	dir     string
 	log     *slog.Logger
 	session *state.Session
-	// work runs the reconciles of all repositories, and probes their quick checks.
-	work, probes *queue.Queue
+	// reconcileQueue runs the reconciles of all repositories, and quickCheckQueue runs their quick checks.
+	reconcileQueue, quickCheckQueue *queue.Queue
 
 	git        *gitrepo.Repo
 	host       host.Host
@@ -57,31 +58,36 @@ type repository struct {
 	inventory  *state.Document
 	claimant   *Claimant // nil for the only repository
 	claims     *claimRegistry
-	// owns says which clusters follow this ref; nil for all. pinned are the refs that the others follow: each has its own
-	// mirror, signatures, rules and schedule, and shares the rest.
-	owns      func(cluster string) bool
+	// owns reports whether a cluster is managed from this ref. It is nil if all clusters are.
+	owns func(cluster string) bool
+	// pinned are the refs that the other clusters are pinned to. Each has its own mirror, signatures, rules and schedule, and
+	// shares everything else with this ref.
 	pinned    []*repository
 	promotion *promotion.Promotion
-	// controller is nil until the ref runs. pauseChanged has its pauses polled at once.
-	controller   *atomic.Pointer[controller]
+	// controller points to nil until the ref runs.
+	controller *atomic.Pointer[controller]
+	// pauseChanged makes watchPauses poll immediately.
 	pauseChanged chan struct{}
 	publisher    *publisher
 
-	proposals *gitrepo.Repo // the mirror of pull requests
+	proposals *gitrepo.Repo // the mirror into which pull requests are fetched
 	reviews   *review.Service
 	approvals *approval.Store
-	// observed has the reconcile.LiveFacts of each cluster's last reconcile, for the plans of pull requests.
-	observed *sync.Map
-	leased   *sync.Map // the commit that this term last held each cluster's lease for
+	// lastLiveFacts maps a cluster name to the reconcile.LiveFacts of its last reconcile, for the plans of pull requests.
+	lastLiveFacts *sync.Map
+	// leasedCommits maps a cluster name to the commit for which its lease was last acquired in this term.
+	leasedCommits *sync.Map
 }
 
-// openRepository opens a repository and its documents, without contacting Git.
-func (s *Service) openRepository(of repositories.Repository, work, probes *queue.Queue, session *state.Session) (*repository, error) {
-	r := &repository{Repository: of, service: s, dir: s.cfg.StateDir, log: s.log, work: work, probes: probes, session: session, observed: &sync.Map{}, leased: &sync.Map{}}
+// openRepository opens a repository, its pinned refs and its state documents, without contacting the Git remote.
+func (s *Service) openRepository(cfg repositories.Repository, work, probes *queue.Queue, session *state.Session) (*repository, error) {
+	r := &repository{Repository: cfg, service: s, dir: s.cfg.StateDir, log: s.log, reconcileQueue: work, quickCheckQueue: probes, session: session, lastLiveFacts: &sync.Map{}, leasedCommits: &sync.Map{}}
 	if r.Name != "" {
-		r.dir, r.log = filepath.Join(r.dir, "repositories", r.Name), s.log.With("repository", r.Name)
+		r.dir = filepath.Join(r.dir, "repositories", r.Name)
+		r.log = s.log.With("repository", r.Name)
 	}
-	r.Git.Dir, r.Path = filepath.Join(r.dir, "git"), normalizePath(r.Path)
+	r.Git.Dir = filepath.Join(r.dir, "git")
+	r.Path = normalizePath(r.Path)
 	if err := configureGitAuth(&r.Repository); err != nil {
 		return nil, err
 	}
@@ -128,7 +134,8 @@ func (r *repository) openDocument(name string) (*state.Document, error) {
 	return r.session.Open(name)
 }
 
-// configureGitAuth picks the credential for Git over https: the operator's token, or else that of the Git host's API.
+// configureGitAuth chooses the credential for Git over HTTPS: the operator's token, or else the credential for the Git host's
+// API.
 func configureGitAuth(r *repositories.Repository) error {
 	auth := &r.Git.Auth
 	switch {
@@ -147,7 +154,7 @@ func configureGitAuth(r *repositories.Repository) error {
 	return nil
 }
 
-// openRef opens the mirror of the followed ref, and what depends on its position.
+// openRef opens what each ref has for itself: the mirror, the signature verifier, the inventory and the schedule.
 func (r *repository) openRef() (err error) {
 	r.controller = &atomic.Pointer[controller]{}
 	r.pauseChanged = make(chan struct{}, 1)
@@ -158,14 +165,15 @@ func (r *repository) openRef() (err error) {
 	if r.signatures, err = r.openSignatures(); err != nil {
 		return err
 	}
-	if r.inventory, err = r.openDocument(fmt.Sprintf("clusters-%.6x.json", sha256.Sum256([]byte(r.source())))); err != nil {
+	if r.inventory, err = r.openDocument(fmt.Sprintf("clusters-%.6x.json", sha256.Sum256([]byte(r.sourceID())))); err != nil {
 		return err
 	}
 	r.schedule, err = schedule.New(r.service.cfg.Schedule)
 	return err
 }
 
-// openOutputs opens where statuses, comments and audit records are written.
+// openOutputs opens what all refs of a repository write to: the Git host, the status spool, the audit log, the rollout records
+// and the pull request planner.
 func (r *repository) openOutputs() (err error) {
 	if r.host, err = openHost(r.Repository, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
@@ -207,7 +215,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 	})
 }
 
-// openSignatures opens what decides which commits may be applied.
+// openSignatures opens the verifier of commit signatures, with the last trusted commit of the followed ref.
 func (r *repository) openSignatures() (*signature.Verifier, error) {
 	follows := cmp.Or(r.Git.Branch, "main")
 	trusted := r.TrustedCommit
@@ -229,14 +237,15 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 	return &signature.Verifier{Histories: r.git, Units: r.listUnits, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
 }
 
-// openPromotion opens what evaluates quorate.yaml, with the approvals on the Git host and in comments.
+// openPromotion opens the evaluator of quorate.yaml, with its state in the named document. Approvals come from reviews on the Git
+// host and from comment commands.
 func (r *repository) openPromotion(name string) error {
 	doc, err := r.openDocument(name)
 	if err != nil {
 		return err
 	}
-	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Shard: r.shard(), Log: r.log}
-	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has none
+	cfg := promotion.Config{History: r.git, Branch: cmp.Or(r.Git.Branch, "main"), State: doc, Shard: r.shardConfig(), Log: r.log}
+	cfg.Reviews, _ = r.host.(promotion.Reviews) // plain Git has no reviews
 	cfg.Approvals = func(cluster, digest string) (given []promotion.Approval) {
 		for _, a := range r.approvals.ForManifest(cluster, digest) {
 			given = append(given, promotion.Approval{By: a.By, Author: a.Author, PullRequest: a.PullRequest, CoversUnapplied: a.CoversUnapplied})
@@ -248,16 +257,20 @@ func (r *repository) openPromotion(name string) error {
 	return nil
 }
 
-// refs are the repository's own ref and its pinned ones.
-func (r *repository) refs() []*repository { return append([]*repository{r}, r.pinned...) }
+// allRefs returns the repository's own ref, followed by its pinned refs.
+func (r *repository) allRefs() []*repository { return append([]*repository{r}, r.pinned...) }
 
-// title is unique among all refs of the service.
-func (r *repository) title() string {
-	if r.owns == nil || len(r.pinned) > 0 {
-		return r.Name
+// refTitle returns a name that is unique among all refs of the service: the repository's name, followed by " at REF" for a pinned
+// ref.
+func (r *repository) refTitle() string {
+	if r.isPinnedRef() {
+		return r.Name + " at " + r.Git.Follows()
 	}
-	return r.Name + " at " + r.Git.Follows()
+	return r.Name
 }
+
+// isPinnedRef reports whether r is a ref that some clusters are pinned to, rather than the repository's own ref.
+func (r *repository) isPinnedRef() bool { return r.owns != nil && len(r.pinned) == 0 }
 
 // run reconciles the repository's clusters and plans its pull requests until ctx ends.
 func (r *repository) run(ctx context.Context) {
@@ -268,45 +281,50 @@ func (r *repository) run(ctx context.Context) {
 	tasks.Go(func() { r.flushOutputs(ctx) })
 	tasks.Go(func() { r.reviews.Run(ctx) })
 	tasks.Go(func() { r.proposeUpgrades(ctx) })
-	for _, ref := range r.refs() {
+	for _, ref := range r.allRefs() {
 		tasks.Go(func() { ref.runController(ctx) })
 	}
 	tasks.Wait()
 	r.flushLastBatch(ctx)
 }
 
+// runController builds the controller of this ref, and runs it together with the health, pause and backup watchers until ctx
+// ends.
 func (r *repository) runController(ctx context.Context) {
 	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
 	s := r.service
 	c := newController(controllerConfig{
-		Repository: r.git, Path: r.Path, Shard: r.shard(), Own: r.owns, Claimant: r.claimant, Pending: r.spool.Pending, Statuses: r.spool.Statuses, Title: strings.TrimSpace(s.cfg.Shard + " " + r.title()), Auditor: r.auditor(), Signatures: r.signatures, Promotion: r.promotion,
+		Repository: r.git, Path: r.Path, Shard: r.shardConfig(), Own: r.owns, Claimant: r.claimant,
+		Pending: r.spool.Pending, Statuses: r.spool.Statuses, Title: strings.TrimSpace(s.cfg.Shard + " " + r.refTitle()),
+		Auditor: r.newAuditRecorder(), Signatures: r.signatures, Promotion: r.promotion,
 		Poster:   notifyingPoster{s.withLinks(r.spool), s.cfg.Listeners.OnStatus},
 		Schedule: r.schedule, Judge: r.validateWithKops, Expand: access.ExpandTemplates(ctx), Schema: s.access.KopsSchema(ctx),
-		Run: r.reconcile, Inventory: r.inventory, Plan: r.plan, Queue: r.work, Log: r.log,
+		Run: r.reconcileAndPublish, Inventory: r.inventory, Plan: r.planCluster, Queue: r.reconcileQueue, Log: r.log,
 		Fleet: fleetConfig{
-			Inventory: s.access.Inventory, QuickCheck: r.quickCheck, OnQuickCheck: r.publishQuickCheck, Probes: r.probes,
+			Inventory: s.access.Inventory, QuickCheck: r.quickCheck, OnQuickCheck: r.publishQuickCheck, Probes: r.quickCheckQueue,
 			Rotation: cmp.Or(s.cfg.RotationInterval, time.Hour), FullCheck: cmp.Or(s.cfg.FullCheckInterval, 24*time.Hour),
 		},
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
-		OnTurn:   func() { s.health.Turn(r.title()) },
+		OnTurn:   func() { s.health.Turn(r.refTitle()) },
 		OnPoll: func(commit string, err error) {
-			s.health.Read(r.title(), err)
+			s.health.Read(r.refTitle(), err)
 			r.publisher.setPolled(err)
 			s.cfg.Listeners.OnPoll(commit, err)
 		},
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
-			s.board.Follow(r.title(), r.describeCommit(commit.Hash), units, clusters...)
+			s.board.Follow(r.refTitle(), r.describeCommit(commit.Hash), units, clusters...)
 			if commit.Hash != "" {
-				r.logUnsavedClaims(r.claims.retain(r.title(), clusters))
+				r.logUnsavedClaims(r.claims.releaseUnmanaged(r.refTitle(), clusters))
 			}
 			r.endRemovedRollouts(commit.Hash, clusters)
 		},
-		Leads: s.active, OnRemoved: func(cluster string) {
+		Leads: s.isActive,
+		OnRemoved: func(cluster string) {
 			s.metrics.Forget(cluster)
 			s.health.Forget(cluster)
 			s.reconciler.Forget(cluster)
 			s.notifier.Forget(cluster)
-			r.publisher.forget(cluster)
+			r.publisher.forgetCluster(cluster)
 			r.reviews.Forget(cluster)
 		},
 	})
@@ -317,12 +335,12 @@ func (r *repository) runController(ctx context.Context) {
 	c.Run(ctx)
 }
 
-// handleWebhook gives an event to the pull request planner, and polls at once if a followed ref was pushed.
+// handleWebhook forwards a webhook event to the pull request planner, and polls immediately if a followed ref was pushed.
 func (r *repository) handleWebhook(e host.Heard) {
 	if r.reviews != nil {
 		r.reviews.Hear(e)
 	}
-	for _, ref := range r.refs() {
+	for _, ref := range r.allRefs() {
 		if e.Ref == ref.Git.Ref() && e.Ref != "" {
 			r.log.Info("heard of a push", "follows", ref.Git.Follows(), "commit", printable.Shorten(e.After, 40))
 			ref.schedule.Wake("")
@@ -334,7 +352,8 @@ func (r *repository) listUnits(commit string) (gitrepo.Listing, error) {
 	return r.git.Units(commit, r.Path)
 }
 
-// validateWithKops adds kops's objections to manifests that have an error already.
+// validateWithKops returns the problems that kops finds in manifests which already have an error. It returns none if kops is not
+// available.
 func (r *repository) validateWithKops(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 	ctx := context.Background() // kops has its own timeout
 	kops, err := r.service.access.Renderer()
@@ -344,7 +363,7 @@ func (r *repository) validateWithKops(c desired.Cluster, refused bool) (desired.
 	return bootfiles.Judge(ctx, kops, false, nil)(c, refused)
 }
 
-// notifyingPoster tells a listener of each status that it posts.
+// notifyingPoster calls a listener before it posts each status.
 type notifyingPoster struct {
 	commitstatus.Poster
 	listener func(commitstatus.Status)

@@ -26,26 +26,26 @@ import (
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// PullRequestConfig says how pull requests are planned.
+// PullRequestConfig configures the plans of pull requests.
 type PullRequestConfig struct {
 	// PlanForks plans pull requests from forks without waiting for a /quorate plan comment.
 	PlanForks bool
 	// Role and Roles replace those of [Config.Access] for these plans.
 	Role  string
 	Roles map[string]string
-	// MaxAge is how old a plan may get while nothing is known to have changed; zero for no limit.
+	// MaxAge is the age at which a plan is recomputed even though no change is known. Zero means never.
 	MaxAge time.Duration
 	// MaxClusters is how many clusters one pull request may touch.
 	MaxClusters int
 }
 
-// openReviews opens the pull request planner. Pull requests are fetched into a mirror of their own, from which nothing is
+// openReviews opens the pull request planner. Pull requests are fetched into a separate mirror, from which nothing is ever
 // applied.
 func (r *repository) openReviews() (*review.Service, error) {
 	s := r.service
-	at := r.Git
-	at.Dir = filepath.Join(r.dir, "proposals")
-	mirror, err := gitrepo.Open(at)
+	mirrorConfig := r.Git
+	mirrorConfig.Dir = filepath.Join(r.dir, "proposals")
+	mirror, err := gitrepo.Open(mirrorConfig)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (r *repository) openReviews() (*review.Service, error) {
 			return r.checkManaged(ctx, provider, c, described)
 		},
 		Owner: r.ownerUnit,
-		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.explain,
+		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.describeStatus,
 		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending, Rollouts: r.mergedPullRequests(), Unapplied: r.listUnapplied,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
 		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
@@ -93,13 +93,13 @@ func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Com
 	}
 	landings, err := r.proposals.Landings(applied, base, touches)
 	if errors.Is(err, gitrepo.ErrTooLarge) {
-		return nil, nil // the rules cannot count approvals of so many commits either
+		return nil, nil // the rules cannot count the approvals of that many commits either
 	}
 	if err != nil || len(landings) == 0 {
 		return nil, err
 	}
 	if onBranch, err := r.proposals.Holds(base, applied); err == nil && onBranch {
-		// If there is no commit since, Landings returns the last one before.
+		// If no commit has changed the cluster since, Landings returns the last earlier one, which is already applied.
 		if done, err := r.proposals.Holds(applied, landings[0].Hash); err != nil || done {
 			return nil, err
 		}
@@ -115,8 +115,8 @@ func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Com
 	return commits, nil
 }
 
-// pullRequestAccess is read-only, and has no access to Kubernetes: a manifest names the address of its API and the store
-// of its CA, and a pull request can name any. See [repository.liveFacts].
+// pullRequestAccess returns the AWS access for the plans of pull requests. It is read-only and cannot reach Kubernetes, because
+// the manifests name the API address and the store of the CA, and a pull request could name any. See [repository.liveFacts].
 func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
@@ -124,11 +124,12 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Environment: own.Environment, ReadOnly: true})
 }
 
-// liveFacts are those of the merged cluster with the name of a proposed one.
+// liveFacts returns the last observed facts of the merged cluster that has the name and region of a proposed cluster, and a way
+// to reach its API. If there is no such cluster, opening the API fails.
 func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
-	for _, ref := range r.refs() {
-		if merged, found := ref.clusters()[proposed.Name]; found && merged.Region == proposed.Region {
-			last, _ := r.observed.Load(merged.Name)
+	for _, ref := range r.allRefs() {
+		if merged, found := ref.managedClusters()[proposed.Name]; found && merged.Region == proposed.Region {
+			last, _ := r.lastLiveFacts.Load(merged.Name)
 			live, _ := last.(reconcile.LiveFacts)
 			live.OpenAPI = func(ctx context.Context) (reconcile.UpgradeAPI, error) {
 				return r.service.access.OpenUpgradeAPI(ctx, merged)
@@ -144,7 +145,8 @@ func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
 // maxPullRequestClients bounds the clusters whose clients are cached for pull requests.
 const maxPullRequestClients = 100
 
-// planPullRequest reads the cluster's state store only if the branch names it, too.
+// planPullRequest computes the plan for a cluster of a pull request. It fails unless trustedStore is set, which means that the
+// base branch names the same state store.
 func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Planned, error) {
 	provider.Trim(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
@@ -164,7 +166,7 @@ func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider
 		c.Name, rules.File, strings.TrimSuffix(c.ConfigBase, "/"+c.Name))
 }
 
-// validateRules finds the problems of quorate.yaml at a commit.
+// validateRules returns the problems of quorate.yaml at a commit, including those of its signature policy.
 func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 	data, err := repo.File(commit, rules.File)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -178,51 +180,56 @@ func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 	return append(problems, more...)
 }
 
-// auditCommand records a comment command at the commit of the branch: that of the pull request may be deleted.
-func (r *repository) auditCommand(ctx context.Context, o review.Command) error {
+// auditCommand writes a comment command to the audit log. The record belongs to the commit of the base branch, because the commit
+// of the pull request may be deleted later.
+func (r *repository) auditCommand(ctx context.Context, command review.Command) error {
 	now := time.Now()
 	record := audit.Record{
-		Cluster: o.Cluster, Commit: o.Commit, PullRequest: o.Pull, Author: o.By, Trigger: "comment",
-		Result: audit.Command, Reason: strings.TrimSpace(o.Verb + " " + o.Argument), Began: now, Ended: now,
+		Cluster: command.Cluster, Commit: command.Commit, PullRequest: command.Pull, Author: command.By, Trigger: "comment",
+		Result: audit.Command, Reason: strings.TrimSpace(command.Verb + " " + command.Argument), Began: now, Ended: now,
 	}
-	if o.Verb == "approve" {
-		record.Approver = o.By
-		record.Reason = "approve commit " + o.Head
+	if command.Verb == "approve" {
+		record.Approver = command.By
+		record.Reason = "approve commit " + command.Head
 	}
 	if err := r.auditLog.Append(record); err != nil {
 		return err
 	}
 	err := r.auditLog.Flush(ctx)
 	if errors.Is(err, audit.ErrDeferred) {
-		r.log.Warn("audit log not pushed yet", "cluster", o.Cluster, "error", err)
+		r.log.Warn("audit log not pushed yet", "cluster", command.Cluster, "error", err)
 		return nil
 	}
 	return err
 }
 
-// explain is the status of a cluster of the branch, as quorate check prints it.
-func (r *repository) explain(cluster string) string {
+// describeStatus returns the status of a managed cluster, in the format of quorate check.
+func (r *repository) describeStatus(cluster string) string {
 	ref, _ := r.service.findCluster(cluster)
 	if ref == nil {
 		return cluster + " is not managed by this service"
 	}
 	var text strings.Builder
-	_ = statustext.Details(&text, ref.publisher.current(cluster), r.service.access.Now()) // it writes to memory
+	_ = statustext.Details(&text, ref.publisher.currentStatus(cluster), r.service.access.Now()) // it writes to memory
 	return text.String()
 }
 
-// resultHandler has open pull requests planned again when a reconcile finds their cluster changed.
+// resultHandler returns the controller's OnResult callback. The callback saves the cluster's live facts, has open pull requests
+// planned again if the cluster has changed, and updates the expiry metrics after a drift check.
 func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
 	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
 		var live reconcile.LiveFacts
 		if status := result.Report.Status; status != nil {
 			live.ControlPlane = new(status.Compact())
 		}
-		r.observed.Store(c.Name, live)
+		r.lastLiveFacts.Store(c.Name, live)
 		if !result.Unchanged {
 			r.reviews.Observe(c.Name, result)
 		}
-		if reason == schedule.Drift && result.Err == nil && (!result.Unchanged || result.Reread) && r.service.cfg.Web.Address != "" {
+		driftCheckSucceeded := reason == schedule.Drift && result.Err == nil
+		hasFreshReads := !result.Unchanged || result.Reread
+		servesMetrics := r.service.cfg.Web.Address != ""
+		if driftCheckSucceeded && hasFreshReads && servesMetrics {
 			r.service.collectExpiryMetrics(c, result.Planned)
 		}
 		r.service.cfg.Listeners.OnResult(reason, c, result)

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// mergeIndexTime is how long a Git host may take to know which pull request brought a commit.
+// mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it.
 const mergeIndexTime = 2 * time.Minute
 
 // openRollouts opens the rollout records. Each change updates the UI, and the comment on the merged pull request.
@@ -37,7 +37,8 @@ func (r *repository) openRollouts() error {
 	return nil
 }
 
-// resumeRollouts shows the records of the last leader, and publishes what it could not.
+// resumeRollouts shows the previous leader's rollout records in the UI, and sends the notifications and audit records that it
+// left unsent.
 func (r *repository) resumeRollouts() {
 	for _, record := range r.rollouts.All() {
 		r.service.board.SetRollouts(record.Cluster, r.rollouts.Records(record.Cluster))
@@ -45,6 +46,7 @@ func (r *repository) resumeRollouts() {
 	}
 }
 
+// rolloutTarget describes what a cluster is being rolled out to. The digest is left empty unless the manifests are valid.
 func (r *repository) rolloutTarget(c desired.Cluster, head string, valid bool) rollouts.Target {
 	target := rollouts.Target{Cluster: c.Name, Head: head, LastChange: func() (string, string) {
 		commit := r.promotion.LastChange(c.Name, head)
@@ -56,29 +58,31 @@ func (r *repository) rolloutTarget(c desired.Cluster, head string, valid bool) r
 	return target
 }
 
-// rolloutSource is the source of one reconcile. The plan may be that of an upgrade step, so it keeps the manifests.
+// rolloutSource is the [reconcile.Source] of one reconcile. It keeps the cluster as the manifests describe it, because the plan
+// may be for an intermediate upgrade step.
 type rolloutSource struct {
 	*repository
 	cluster desired.Cluster
 }
 
-// RecordStart saves the rollout record first, so that it is uploaded with the audit record before anything changes.
+// RecordStart opens the rollout record and then the audit record. In this order, both are uploaded before anything changes.
 func (s rolloutSource) RecordStart(result reconcile.Result, commit string) error {
 	s.rollouts.Start(s.rolloutTarget(s.cluster, commit, true), result.Status)
 	s.publishRollouts(s.cluster.Name)
 	return s.repository.RecordStart(result, commit)
 }
 
-// updateRollout runs before the commit status is posted, so that a final status implies a final audit entry.
+// updateRollout updates a cluster's rollout record with the result of a reconcile, and publishes it. It runs before the commit
+// status is posted, so that a final status implies a final audit entry.
 func (r *repository) updateRollout(ctx context.Context, t task, result reconcile.Result) {
 	if r.service.cfg.PlanOnly {
 		return
 	}
 	if ctx.Err() != nil && !result.Status.Applied || errors.Is(result.Err, context.Canceled) {
-		return // a shutdown fails probes and steps, which says nothing about the rollout
+		return // a shutdown makes probes and steps fail, which says nothing about the rollout
 	}
-	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skip == nil), result.Status)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skipErr == nil), result.Status)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	if record, found := r.rollouts.Latest(t.cluster.Name); found && !record.Open() && !record.Published.End {
 		r.findPullRequest(ctx, record)
@@ -88,7 +92,7 @@ func (r *repository) updateRollout(ctx context.Context, t task, result reconcile
 	}
 }
 
-// endRemovedRollouts ends the rollouts of this ref's clusters that a commit no longer has.
+// endRemovedRollouts ends the rollouts of this ref's clusters that a commit has removed. clusters are those that remain.
 func (r *repository) endRemovedRollouts(commit string, clusters []string) {
 	if commit == "" || r.service.cfg.PlanOnly {
 		return
@@ -106,7 +110,8 @@ func (r *repository) endRemovedRollouts(commit string, clusters []string) {
 	}
 }
 
-// publishRollouts sends the notifications and appends the audit records that are due. It reports whether it appended any.
+// publishRollouts sends the start and end notifications of a cluster's rollouts, and appends the audit records of those that have
+// ended. Each is published once. It reports whether it appended any record.
 func (r *repository) publishRollouts(cluster string) (appended bool) {
 	for _, record := range slices.Backward(r.rollouts.Records(cluster)) {
 		if record.Started.IsZero() {
@@ -120,10 +125,10 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 			continue
 		}
 		// After a failed upload the record is still in the backlog, and the upload is retried.
-		if err := r.auditLog.Append(auditRecordOf(record)); err != nil {
+		if err := r.auditLog.Append(rolloutAuditRecord(record)); err != nil {
 			r.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
 		}
-		if record.State != rollouts.Halted { // that was sent when it halted, before the rollback
+		if record.State != rollouts.Halted { // a halt was notified when it happened, before the rollback
 			r.service.notifier.SendRollout(record, notify.Finished)
 		}
 		r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.End = true })
@@ -133,8 +138,9 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 	return appended
 }
 
-// auditRecordOf has an ID that is the same when a crash makes the next leader append it again.
-func auditRecordOf(r rollouts.Record) audit.Record {
+// rolloutAuditRecord returns the audit record of a finished rollout. Its ID is deterministic, so that the next leader can append
+// it again after a crash without creating a duplicate.
+func rolloutAuditRecord(r rollouts.Record) audit.Record {
 	return audit.Record{
 		ID: fmt.Sprintf("%s-%d", r.ID, r.Ended.UnixMilli()), Rollout: r.ID, Cluster: r.Cluster, Commit: r.Commit, Author: r.Author,
 		PullRequest: r.PullRequest.URL, Approver: r.Approvers, Override: r.Override, Maintenance: r.Maintenance,
@@ -146,7 +152,7 @@ func auditRecordOf(r rollouts.Record) audit.Record {
 	}
 }
 
-// latestRollout is zero if the cluster has none.
+// latestRollout returns the newest rollout record of a cluster, or a zero record if it has none.
 func (s *Service) latestRollout(cluster string) rollouts.Record {
 	ref, _ := s.findCluster(cluster)
 	if ref == nil {
@@ -156,8 +162,8 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 	return record
 }
 
-// findPullRequest asks the Git host which pull request brought a rollout's commit. Usually the rules have asked already, but
-// they are not evaluated for a paused cluster or a refused plan.
+// findPullRequest asks the Git host which pull request merged a rollout's commit, and saves the answer in the record. Usually the
+// rules have already asked, but they are not evaluated for a paused cluster or a refused plan.
 func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record) {
 	reviews, hasPullRequests := r.host.(promotion.Reviews)
 	if record.Published.Origin || !hasPullRequests {
@@ -174,7 +180,7 @@ func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record
 	}
 }
 
-// mergedPullRequests is what the pull request planner needs to follow the rollouts of merged pull requests.
+// mergedPullRequests returns what the pull request planner needs to follow the rollouts of merged pull requests.
 func (r *repository) mergedPullRequests() review.Rollouts {
 	return review.Rollouts{
 		Tracker: r.rollouts, FindPullRequest: r.findPullRequest,
@@ -185,21 +191,24 @@ func (r *repository) mergedPullRequests() review.Rollouts {
 	}
 }
 
-// rolloutRecorder marks the audit records of reconciles with the rollout that they belong to.
+// rolloutRecorder adds to the audit record of each reconcile the ID of the rollout that it belongs to.
 type rolloutRecorder struct {
 	audit.Recorder
 	rollouts *rollouts.Tracker
 }
 
-func (r rolloutRecorder) Begin(record audit.Record) error { return r.Recorder.Begin(r.mark(record)) }
-
-func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error {
-	return r.Recorder.Record(ctx, r.mark(record))
+func (r rolloutRecorder) Begin(record audit.Record) error {
+	return r.Recorder.Begin(r.withRolloutID(record))
 }
 
-// mark includes the reconcile that ended the rollout.
-func (r rolloutRecorder) mark(record audit.Record) audit.Record {
-	if rollout, _ := r.rollouts.Latest(record.Cluster); !rollout.Started.IsZero() && (rollout.Open() || record.Began.Before(rollout.Ended)) {
+func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error {
+	return r.Recorder.Record(ctx, r.withRolloutID(record))
+}
+
+// withRolloutID sets the record's rollout ID if the cluster's latest rollout is in progress, or ended during this reconcile.
+func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
+	rollout, _ := r.rollouts.Latest(record.Cluster)
+	if !rollout.Started.IsZero() && (rollout.Open() || record.Began.Before(rollout.Ended)) {
 		record.Rollout = rollout.ID
 	}
 	return record

@@ -15,45 +15,54 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// clusterStatus decides whether a cluster gets statuses of its own on a commit, and what it adds to the roll-up. The
-// controller's lock guards it.
+// clusterStatus decides whether a cluster gets its own statuses on a commit, and what it contributes to the roll-up, the one
+// status that summarizes all clusters. It is guarded by controller.mu.
 type clusterStatus struct {
-	// apply and drift are the last states, posted or not; empty if there is none yet. text goes with apply.
+	// apply and drift are the latest states, whether or not they were posted; empty if there is none yet. text describes apply.
 	apply, drift commitstatus.State
 	text         string
-	// due says that a commit touched the cluster or that something went wrong, and that no success has been posted since.
-	due bool
-	// touches counts the commits that touched the cluster. It tells the result of an earlier one from that of the last.
-	touches int
-	// postedOn is the last commit that got a status of the cluster.
+	// needsPost is set when a commit affects the cluster or a reconcile does not succeed. A success clears it.
+	needsPost bool
+	// generation counts the commits that affected the cluster. It distinguishes a result for the latest of them from an older
+	// result.
+	generation int
+	// postedOn is the last commit on which a status of the cluster was posted.
 	postedOn string
 }
 
-// markTouched makes the statuses of the clusters due that a new head changes, or whose rules it changes. It needs the lock, and the
-// previous head in s.head.
-func (s *controller) markTouched(changed []string, before, now promotion.Rulebook) {
+// markAffected sets needsPost for the clusters whose manifests or rules a new head changes. The caller must hold s.mu, and s.head
+// must still be the previous head.
+func (s *controller) markAffected(changed []string, before, now promotion.Rulebook) {
 	for name, m := range s.clusters {
 		switch entry := s.inventory[name]; {
 		case s.head.Hash == "": // after a start, every cluster is reconciled
-			m.status.due = entry.Files != m.files || entry.InFlight
+			m.status.needsPost = entry.Files != m.filesHash || entry.InFlight
 		case slices.Contains(changed, name):
 			m.status.apply = commitstatus.Pending
 			m.status.drift = ""
-			m.status.due = true
-			m.status.touches++
-		case before.Text != now.Text && (len(before.Problems)+len(now.Problems) > 0 || !before.Rules.Alike(m.want.File, now.Rules, m.want.File)):
-			// Invalid rules block every cluster.
-			m.status.due = true
-			m.status.touches++ // or a reconcile of the previous commit would clear due when it ends
+			m.status.needsPost = true
+			m.status.generation++
+		case rulesChangedFor(m.want.File, before, now):
+			m.status.needsPost = true
+			m.status.generation++ // otherwise a running reconcile of the previous commit would clear needsPost
 		}
 	}
 }
 
-// claimStatus reports whether a cluster's status is posted on a commit: if it is due or noteworthy, or if the commit has one
-// already, which must be kept up to date.
-func (s *controller) claimStatus(m *member, name, commit string, noteworthy bool) bool {
+// rulesChangedFor reports whether two versions of the rules differ for the manifest at path. A change from or to invalid rules
+// affects every manifest, because invalid rules block every cluster.
+func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
+	if before.Text == now.Text {
+		return false
+	}
+	return len(before.Problems)+len(now.Problems) > 0 || !before.Rules.Alike(path, now.Rules, path)
+}
+
+// shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
+// needsPost or noteworthy is set, or if the commit already has a status of the cluster, which must be kept up to date.
+func (s *controller) shouldPostStatus(m *managedCluster, name, commit string, noteworthy bool) bool {
 	s.mu.Lock()
-	post := noteworthy || m.status.due || m.status.postedOn == commit
+	post := noteworthy || m.status.needsPost || m.status.postedOn == commit
 	s.mu.Unlock()
 	if !post && !slices.ContainsFunc(s.cfg.Statuses(commit), func(posted commitstatus.Status) bool {
 		return posted.Context == applyContext(name) || posted.Context == reconcile.DriftContext(name)
@@ -66,33 +75,35 @@ func (s *controller) claimStatus(m *member, name, commit string, noteworthy bool
 	return true
 }
 
-// reportApply posts the result of a reconcile, unless the commit did not touch the cluster and nothing about it has changed.
-func (s *controller) reportApply(ctx context.Context, m *member, t task, paused bool, state commitstatus.State, prefix, text string) {
-	if s.claimApplyStatus(m, t, paused, state, text) {
+// reportApply posts the apply status of a reconcile, and saves its state for the roll-up. Nothing is posted if the commit did not
+// affect the cluster and its status is unchanged.
+func (s *controller) reportApply(ctx context.Context, m *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string) {
+	if s.shouldPostApplyStatus(m, t, paused, state, text) {
 		s.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if m.status.apply != state || m.status.touches != t.touches {
+	if m.status.apply != state || m.status.generation != t.generation {
 		s.rollUpStale.Store(true)
 	}
-	if m.status.touches == t.touches {
+	if m.status.generation == t.generation {
 		m.status.apply = state
 		m.status.text = text
-		m.status.due = state != commitstatus.Success
+		m.status.needsPost = state != commitstatus.Success
 	}
 }
 
-// claimApplyStatus is [controller.claimStatus] for the result of a reconcile.
-func (s *controller) claimApplyStatus(m *member, t task, paused bool, state commitstatus.State, text string) bool {
+// shouldPostApplyStatus calls [controller.shouldPostStatus] for the result of a reconcile. The result is noteworthy if it is not
+// a success, its text has changed, or the cluster is paused.
+func (s *controller) shouldPostApplyStatus(m *managedCluster, t task, paused bool, state commitstatus.State, text string) bool {
 	s.mu.Lock()
 	changed := m.status.text != "" && m.status.text != text
 	s.mu.Unlock()
-	return s.claimStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
+	return s.shouldPostStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
 }
 
-// rollUpContext is the context of the status for all clusters. Each repository and pinned ref of a service has its own, because
-// they can be at the same commit.
+// rollUpContext returns the context of the status that summarizes all clusters. Each repository and pinned ref of a service has
+// its own context, because they can be at the same commit.
 func (s *controller) rollUpContext() string {
 	if s.cfg.Title == "" {
 		return "quorate/apply"
@@ -100,20 +111,22 @@ func (s *controller) rollUpContext() string {
 	return "quorate/apply@" + statusContext(strings.TrimSpace(s.cfg.Title))
 }
 
-// worseState is the state that needs more attention.
+// worseState returns whichever state needs more attention.
 func worseState(a, b commitstatus.State) commitstatus.State {
 	order := []commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Error, commitstatus.Failure}
 	return order[max(0, slices.Index(order, a), slices.Index(order, b))]
 }
 
-// updateRollUp is [controller.postRollUp] after a reconcile. It reads the other clusters only if a state has changed.
+// updateRollUp calls [controller.postRollUp] if a state has changed. This avoids iterating over all clusters after each
+// reconcile.
 func (s *controller) updateRollUp(ctx context.Context) {
 	if s.rollUpStale.Swap(false) {
 		s.postRollUp(ctx)
 	}
 }
 
-// postRollUp posts the state of all clusters on the head, and ends the roll-ups of earlier commits.
+// postRollUp posts the summary of all clusters on the head, if it has changed. It also ends the pending roll-ups of earlier
+// commits.
 func (s *controller) postRollUp(ctx context.Context) {
 	s.rollUpMu.Lock()
 	defer s.rollUpMu.Unlock()
@@ -122,12 +135,12 @@ func (s *controller) postRollUp(ctx context.Context) {
 	states := map[string]commitstatus.State{}
 	invalid := map[string]bool{}
 	for name, m := range s.clusters {
-		if errors.Is(m.skip, errManifestGone) {
+		if errors.Is(m.skipErr, errManifestGone) {
 			continue // the removal has its own status
 		}
 		states[name] = worseState(cmp.Or(m.status.apply, commitstatus.Pending), m.status.drift)
-		invalid[manifestsContext(m.unit)] = m.skip != nil   // then the cluster stands for its manifests
-		status.First = status.First || m.status.apply == "" // a restart must not take back a result
+		invalid[manifestsContext(m.unit)] = m.skipErr != nil // the cluster is counted instead of its manifests
+		status.First = status.First || m.status.apply == ""  // a restart must not replace an earlier result
 	}
 	for name := range s.removing {
 		states[name] = commitstatus.Pending
@@ -140,20 +153,22 @@ func (s *controller) postRollUp(ctx context.Context) {
 		name, isCluster := strings.CutPrefix(posted.Context, applyContext(""))
 		switch {
 		case posted.State == commitstatus.Success, invalid[posted.Context]:
-		case isCluster && states[name] == "" && (s.cfg.Own == nil || s.cfg.Own(name)): // its manifests were removed
+		case isCluster && states[name] == "" && s.ownsCluster(name): // its manifests were removed
 			states[name] = posted.State
 		case posted.Context == rulesContext || strings.HasPrefix(posted.Context, manifestsPrefix):
 			states[posted.Context] = posted.State
 		}
 	}
-	if status.State, status.Description = summarizeStates(states); status != s.rollUp {
+	status.State, status.Description = summarizeStates(states)
+	if status != s.rollUp {
 		s.postStatus(ctx, status)
 		s.rollUp = status
 	}
 	s.endRollUps(ctx, status.Commit)
 }
 
-// summarizeStates is the roll-up of states by name. It only points to the other statuses, which have the causes and remedies.
+// summarizeStates returns the worst of the states, and a description that names the failed and pending entries. Causes and
+// remedies are left to the individual statuses.
 func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, string) {
 	var failed, pending, parts []string
 	worst := commitstatus.Success
@@ -177,7 +192,7 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 	return worst, cmp.Or(strings.Join(parts, "; "), "no clusters")
 }
 
-// endRollUps ends the roll-up of each earlier commit once none of its clusters is pending.
+// endRollUps gives the pending roll-up of each earlier commit a final state, once none of that commit's clusters is pending.
 func (s *controller) endRollUps(ctx context.Context, head string) {
 	for _, old := range s.cfg.Pending() {
 		if old.Context != s.rollUpContext() || old.Commit == head {

@@ -112,7 +112,7 @@ func newFleet(t testing.TB, url string) fleet {
 		Signatures: &signature.Verifier{Histories: git, Anchor: must(signature.OpenAnchor(open("anchor")))},
 		Auditor:    must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
 		Run: func(_ context.Context, t task) reconcile.Result {
-			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.accept("", t.cluster)}
+			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.recordAccepted("", t.cluster)}
 		},
 	}))
 	return f
@@ -121,7 +121,7 @@ func newFleet(t testing.TB, url string) fleet {
 // check reconciles all clusters, one after the other.
 func (f fleet) check(ctx context.Context, reason schedule.Reason) {
 	for _, m := range f.clusters {
-		f.reconcile(ctx, m, reason, queue.Check)
+		f.reconcileAndReport(ctx, m, reason, queue.Check)
 	}
 	_ = f.session.Flush()
 }

@@ -31,15 +31,15 @@ import (
 	"github.com/quorate/quorate/sync/view/web"
 )
 
-// Config is everything that an operator can set. Safeguards are not in it: [New] always wires all of them.
+// Config holds everything that an operator can set. Safeguards cannot be configured: [New] always enables all of them.
 type Config struct {
-	// Repository is the one to watch, unless RepositoriesFile names a file that lists several.
+	// Repository is the repository to watch, unless RepositoriesFile names a file that lists several.
 	Repository       repositories.Repository
 	RepositoriesFile string
 	Schedule         schedule.Config
 	// Shard names this service among several that manage different folders of a repository; empty if there are no others.
 	Shard string
-	// StateDir is the local directory for Git mirrors and caches; empty for quorate in the user's cache directory.
+	// StateDir is the local directory for Git mirrors and caches. Empty means the folder quorate in the user's cache directory.
 	StateDir string
 	// StateStore, if set, is the URL of a state store of the clusters. A service that starts with an empty StateDir while
 	// Git is down finds its state there.
@@ -48,23 +48,23 @@ type Config struct {
 	Parallel int
 	// RotationInterval is how often a quick check reads what AWS cannot list for a whole account; zero means an hour.
 	RotationInterval time.Duration
-	// FullCheckInterval is how often a cluster of a fleet is reconciled although nothing has changed; zero means a day.
+	// FullCheckInterval is how often a cluster of a fleet is fully reconciled even if nothing has changed; zero means a day.
 	FullCheckInterval time.Duration
 	// HealthInterval is the time between two probes of a cluster's health; zero means 30 s.
 	HealthInterval time.Duration
-	// PlanOnly posts what would be done. No client of such a service can write to AWS.
+	// PlanOnly makes the service only post what it would do. All its AWS clients are read-only.
 	PlanOnly bool
-	// Access says how AWS and the clusters are reached.
+	// Access configures the connections to AWS and to the clusters.
 	Access       access.Config
 	PullRequests PullRequestConfig
 	Web          WebConfig
 	// WebhookAddress is where webhooks are received, such as ":8080"; empty for none.
 	WebhookAddress string
-	// NotifyFile lists the receivers of notifications; empty for those in $QUORATE_NOTIFY.
+	// NotifyFile is the file that lists the receivers of notifications. If it is empty, they are read from $QUORATE_NOTIFY.
 	NotifyFile string
-	// Receivers get notifications, too.
+	// Receivers get notifications in addition to those from NotifyFile or the environment.
 	Receivers []notify.Receiver
-	// Prices put costs into plans.
+	// Prices are used to estimate costs in plans.
 	Prices prices.Table
 	// Version is shown in metrics and written into the audit log.
 	Version string
@@ -73,15 +73,16 @@ type Config struct {
 	Listeners Listeners
 }
 
-// Listeners are told what the service does, from many goroutines. Each is optional, and none can affect it.
+// Listeners are callbacks that observe the service. They are called from many goroutines. Each is optional, and none can affect
+// the service.
 type Listeners struct {
 	OnPlan   func(reconcile.Planned)
 	OnStep   func(cluster string, o apply.Outcome)
 	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus func(commitstatus.Status)
-	// OnPoll is called after each poll, with the commit that counts and Git's error.
+	// OnPoll is called after each poll, with the last accepted commit and the error from Git, if any.
 	OnPoll func(commit string, err error)
-	// OnListen gets the URL of the web UI, and OnListenWebhooks that for webhooks.
+	// OnListen is called with the URL of the web UI, and OnListenWebhooks with the URL for webhooks.
 	OnListen, OnListenWebhooks func(url string)
 }
 
@@ -110,7 +111,7 @@ func (l Listeners) withDefaults() Listeners {
 	return l
 }
 
-// A Service reconciles clusters: those of its repositories in [Service.Run], or one by hand in a [Session].
+// A Service reconciles clusters: all those of its repositories in [Service.Run], or a single one in a [Session].
 type Service struct {
 	cfg        Config
 	log        *slog.Logger
@@ -118,7 +119,7 @@ type Service struct {
 	reconciler *reconcile.Reconciler
 	elector    *leader.Elector
 	leases     leaseCache
-	// healthProbes runs the probes of all repositories, apart from their reconciles.
+	// healthProbes runs the health probes of all repositories, separately from their reconciles.
 	healthProbes *queue.Queue
 
 	health  *web.Health
@@ -126,7 +127,7 @@ type Service struct {
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
-	// notifier and repos are those of the current term.
+	// notifier and repos belong to the current leadership term.
 	notifier *notify.Notifier
 	repos    atomic.Pointer[[]*repository]
 }
@@ -140,10 +141,11 @@ func New(cfg Config) (*Service, error) {
 	if err := checkShardName(cfg.Shard); err != nil {
 		return nil, err
 	}
-	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // without either, only Run fails
+	if cache, err := os.UserCacheDir(); cfg.StateDir == "" && err == nil { // if there is no directory at all, only Run fails
 		cfg.StateDir = filepath.Join(cache, "quorate")
 	}
-	cfg.Parallel, cfg.Listeners = cmp.Or(cfg.Parallel, 4), cfg.Listeners.withDefaults()
+	cfg.Parallel = cmp.Or(cfg.Parallel, 4)
+	cfg.Listeners = cfg.Listeners.withDefaults()
 	s := &Service{
 		log:     cfg.Log,
 		health:  web.NewHealth(cfg.StateDir, cfg.Schedule.Poll),
@@ -164,10 +166,11 @@ func New(cfg Config) (*Service, error) {
 			onAnswer(a)
 		}
 	}
-	s.cfg, s.access = cfg, access.New(cfg.Access)
+	s.cfg = cfg
+	s.access = access.New(cfg.Access)
 	s.elector = leader.New(leader.Config{
 		Identity: access.Identity("quorate run"), WebAddress: cfg.Web.Address, WebhookAddress: cfg.WebhookAddress,
-		LeaseTime: access.LeaseTime(), Now: access.LeaseClock, StateDir: cfg.StateDir, OnStandby: s.standBy, Log: cfg.Log,
+		LeaseTime: access.LeaseTime(), Now: access.LeaseClock, StateDir: cfg.StateDir, OnStandby: s.showStandby, Log: cfg.Log,
 		Open: s.access.OpenLocation,
 	})
 	var err error
@@ -183,7 +186,7 @@ func (s *Service) newReconciler(backend reconcile.Backend) (*reconcile.Reconcile
 // means that the service cannot start.
 func (s *Service) Run(ctx context.Context) error {
 	if s.cfg.StateDir == "" {
-		return errors.New("--state is required: this user has no cache directory")
+		return errors.New("--cache-dir is required: this user has no cache directory")
 	}
 	stopWebServer, err := s.startWebServer() //nolint:contextcheck // it serves until the shutdown has finished
 	if err != nil {
@@ -212,7 +215,7 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
-// runTerm waits until this service leads, and works until it leads no more.
+// runTerm waits until this service is the leader, and runs the repositories until it loses the leadership or ctx ends.
 func (s *Service) runTerm(ctx context.Context) error {
 	cache := state.NewSession(ctx, state.SessionConfig{CacheDir: s.cfg.StateDir, Log: s.log})
 	defer cache.Close()
@@ -220,15 +223,15 @@ func (s *Service) runTerm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.cfg.PlanOnly { // it disturbs no other service and may not write to S3, so it takes no part in the election
-		return s.work(ctx, repos, cache)
+	if s.cfg.PlanOnly { // a plan-only service disturbs no other and cannot write to S3, so it skips the election
+		return s.runRepositories(ctx, repos, cache)
 	}
 	term := s.awaitLeadership(ctx, repos)
 	if term == nil {
 		return nil
 	}
 	defer term.End(ctx)
-	if repos, err = s.openRepositories(term.State); err == nil { // with the last leader's state
+	if repos, err = s.openRepositories(term.State); err == nil { // reopen them with the previous leader's state
 		_, err = term.State.Open(notificationsDocument)
 	}
 	if err != nil {
@@ -236,11 +239,11 @@ func (s *Service) runTerm(ctx context.Context) error {
 		return nil
 	}
 	term.Monitor(s.selfCheck(repos, pollAsLeader))
-	return s.work(term.Context, repos, term.State) //nolint:contextcheck // the term's context derives from ctx
+	return s.runRepositories(term.Context, repos, term.State) //nolint:contextcheck // the term's context derives from ctx
 }
 
-// work runs the repositories until ctx ends.
-func (s *Service) work(ctx context.Context, repos []*repository, session *state.Session) error {
+// runRepositories runs the notifier, the webhook handler and all repositories until ctx ends.
+func (s *Service) runRepositories(ctx context.Context, repos []*repository, session *state.Session) error {
 	defer s.leases.releaseAll(ctx)
 	stopNotifier, err := s.startNotifier(session)
 	if err != nil {
@@ -274,7 +277,7 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 		if !logged {
 			s.log.Warn("another service works from this state folder; this one is the standby until it ends", "folder", s.cfg.StateDir)
 		}
-		s.standBy("another service works from the state folder")
+		s.showStandby("another service works from the state folder")
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("stopped while the standby: %w", err)
@@ -283,7 +286,7 @@ func (s *Service) lockStateDir(ctx context.Context) (unlock func(), err error) {
 	}
 }
 
-// RequestCheck polls the repositories, and reconciles the cluster now. by names who asks, for the log.
+// RequestCheck polls all repositories and reconciles the cluster immediately. by names the requesting user, for the log.
 func (s *Service) RequestCheck(cluster, by string) {
 	s.log.Info("a check was asked for", "cluster", cluster, "by", by)
 	repos := s.repos.Load()
@@ -291,7 +294,7 @@ func (s *Service) RequestCheck(cluster, by string) {
 		return
 	}
 	for _, r := range *repos {
-		for _, ref := range r.refs() {
+		for _, ref := range r.allRefs() {
 			ref.schedule.Wake("")
 			ref.schedule.At(cluster, time.Now())
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
-// A Session is an operator's hold on one cluster, as in quorate apply. It has the cluster's lease until it is closed.
+// A Session lets an operator plan and reconcile one cluster from the command line, as quorate apply does. It keeps the cluster's
+// lease until it is closed.
 type Session struct {
 	service *Service
 	lease   *lease.Lease
@@ -20,7 +21,8 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	if s.cfg.PlanOnly {
 		return &Session{service: s}, nil
 	}
-	// The lease is written to the store that the manifests name. If the survey fails, the plan reports why.
+	// Check the claims first, because the lease is written to the state store that the manifests name.
+	// If the survey fails, the plan reports why.
 	if survey, err := s.surveyClaims(ctx, c); err == nil {
 		if err := survey.Check(c, nil); err != nil {
 			return nil, err
@@ -33,7 +35,7 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	return &Session{s, held}, nil
 }
 
-// Close releases the lease. One that cannot be released expires.
+// Close releases the lease. A lease that cannot be released expires.
 func (s *Session) Close(ctx context.Context) error {
 	if s.lease == nil {
 		return nil
@@ -41,7 +43,7 @@ func (s *Session) Close(ctx context.Context) error {
 	return s.lease.Release(ctx)
 }
 
-// Plan plans for the cluster, with costs, and changes nothing.
+// Plan computes the plan for the cluster, with cost estimates, without changing anything.
 func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planned, error) {
 	planner, err := s.service.access.Planner(ctx, c)
 	if err != nil {
@@ -51,20 +53,21 @@ func (s *Session) Plan(ctx context.Context, c desired.Cluster) (reconcile.Planne
 	return planner.Plan(ctx, c)
 }
 
-// Reconcile runs one reconcile of manifests from the source. The commit identifies their version.
+// Reconcile runs one reconcile of the cluster. commit identifies the version of its manifests.
 func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source) reconcile.Result {
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease})
 }
 
-// Continue is [Session.Reconcile] after the result last, which may be zero. While a rollout waits it costs only a few requests.
+// Continue is like [Session.Reconcile], but follows up on the previous result last, which may be zero. It may use cached
+// responses, so it needs only a few requests while a rollout is waiting.
 func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source, last reconcile.Result) reconcile.Result {
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease, Memo: last.Memo, Waited: true})
 }
 
-// Calls counts the AWS requests that the service has sent.
+// Calls returns the number of AWS requests that the service has sent.
 func (s *Service) Calls() int { return s.access.Calls() }
 
-// Planner plans without a lease, and starts restores.
+// Planner returns a planner for the cluster. It takes no lease, and is also used to start restores.
 func (s *Service) Planner(ctx context.Context, c desired.Cluster) (reconcile.Planner, error) {
 	return s.access.Planner(ctx, c)
 }

@@ -20,26 +20,28 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// pollsPerHeartbeat is how often a shard polls before it renews a report that has not changed.
+// pollsPerHeartbeat is the number of poll intervals after which a shard renews a report that has not changed.
 const pollsPerHeartbeat = 10
 
-// shardName is short, because it is part of the names of comments.
-var shardName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$`)
+// shardNamePattern allows only short names, because a shard's name becomes part of the names of its pull request comments.
+var shardNamePattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,18}[a-z0-9])?$`)
 
 func checkShardName(name string) error {
-	if name != "" && (!shardName.MatchString(name) || strings.Contains(name, shardSeparator)) {
+	if name != "" && (!shardNamePattern.MatchString(name) || strings.Contains(name, shardSeparator)) {
 		return fmt.Errorf("--shard %q: write at most 20 lower-case letters, digits and single dashes", name)
 	}
 	return nil
 }
 
-// normalizePath gives a folder of a repository one spelling, which is empty for its root. Replicas find each other by it.
+// normalizePath returns the canonical form of a folder in a repository, which is "" for the root. Replicas must agree on it,
+// because it is part of the name of the leader's lease.
 func normalizePath(folder string) string { return strings.TrimPrefix(path.Clean("/"+folder), "/") }
 
-// shard is nil for a service that has the whole repository or only plans, and for a pinned ref.
-func (r *repository) shard() *promotion.Shard {
+// shardConfig returns the shard that this ref manages. It returns nil if the service manages the whole repository or is
+// plan-only, and for a pinned ref.
+func (r *repository) shardConfig() *promotion.Shard {
 	cfg := r.service.cfg
-	if r.Path == "" || cfg.PlanOnly || r.owns != nil && len(r.pinned) == 0 {
+	if r.Path == "" || cfg.PlanOnly || r.isPinnedRef() {
 		return nil
 	}
 	return &promotion.Shard{
@@ -53,7 +55,8 @@ func (r *repository) shard() *promotion.Shard {
 	}
 }
 
-// exchangeReports reconciles the clusters that waited for another shard. It fails only if no commit may be accepted yet.
+// exchangeReports exchanges progress reports with the other shards, and schedules the clusters that were waiting for one of them.
+// It returns an error only if the reports are unread, in which case no commit may be accepted yet.
 func (s *controller) exchangeReports(ctx context.Context) error {
 	unblocked, err := s.cfg.Promotion.ExchangeReports(ctx)
 	for _, name := range unblocked {
@@ -62,7 +65,7 @@ func (s *controller) exchangeReports(ctx context.Context) error {
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("cannot exchange reports with the other shards", "ref", promotion.ShardsRef, "error", err)
 	}
-	if conflict := s.cfg.Promotion.FindShardConflict(); conflict != "" { // in each poll, like other errors of the configuration
+	if conflict := s.cfg.Promotion.FindShardConflict(); conflict != "" { // logged on every poll, like other configuration errors
 		s.cfg.Log.Error("two shards conflict", "reason", conflict)
 	}
 	if errors.Is(err, promotion.ErrReportsUnread) {
@@ -71,31 +74,31 @@ func (s *controller) exchangeReports(ctx context.Context) error {
 	return nil
 }
 
-// readForeignClusters reads the clusters outside of the shard's folder, for the rules. own are the units in it; those that
-// duplicate a cluster of another folder get an error.
+// readForeignClusters returns the clusters outside the shard's folder, which the rules need. own are the units inside the folder.
+// It adds an error to each of them that duplicates a cluster of another folder.
 func (s *controller) readForeignClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) (map[string]promotion.Cluster, error) {
 	shard := s.cfg.Shard
 	if shard == nil || !shard.Declared() && book.Text == "" {
 		return nil, nil
 	}
-	units, err := s.everything.At(commit, book.Rules.StateStore)
+	units, err := s.repoManifests.At(commit, book.Rules.StateStore)
 	if err != nil {
 		return nil, fmt.Errorf("read the clusters outside of %s: %w", shard.Folder, err)
 	}
 	foreign := map[string]promotion.Cluster{}
-	here := manifests.Clusters(own)
-	for at, u := range units {
+	ownClusters := manifests.Clusters(own)
+	for unitPath, u := range units {
 		switch {
-		case shard.Contains(at):
+		case shard.Contains(unitPath):
 			refuseDuplicates(own, u.Duplicates)
 		case len(u.Errors()) > 0:
-			c := describeInvalidUnit(at, u)
+			c := describeInvalidUnit(unitPath, u)
 			c.Foreign = true
-			foreign[at] = c
+			foreign[unitPath] = c
 		default:
 			for _, c := range u.Clusters {
-				if _, managed := here[c.Name]; !managed {
-					foreign[c.Name] = promotion.Cluster{Name: c.Name, Unit: at, Path: c.File, Inputs: u.Inputs, Files: u.Hash, Digest: c.Digest, Foreign: true}
+				if _, managed := ownClusters[c.Name]; !managed {
+					foreign[c.Name] = promotion.Cluster{Name: c.Name, Unit: unitPath, Path: c.File, Inputs: u.Inputs, Files: u.Hash, Digest: c.Digest, Foreign: true}
 				}
 			}
 		}
@@ -103,18 +106,19 @@ func (s *controller) readForeignClusters(commit string, book promotion.Rulebook,
 	return foreign, nil
 }
 
-// refuseDuplicates keeps a shard from applying a copy of another shard's manifests to that shard's cluster.
+// refuseDuplicates adds an error to each own unit that names one of the duplicated clusters. This keeps a shard from applying a
+// copy of another shard's manifests to that shard's cluster.
 func refuseDuplicates(own map[string]manifests.Unit, duplicates map[string]desired.Problem) {
 	for _, name := range slices.Sorted(maps.Keys(duplicates)) {
-		for at, u := range own {
+		for unitPath, u := range own {
 			if _, refused := u.Duplicates[name]; !refused && slices.Contains(u.Names, name) {
-				own[at] = u.WithConflicts(duplicates[name])
+				own[unitPath] = u.WithConflicts(duplicates[name])
 			}
 		}
 	}
 }
 
-// movedTo is the folder of a cluster that is now left to another shard; empty for any other. It needs the lock.
+// movedTo returns the folder of a cluster that another shard now manages, or "" for any other cluster. The caller must hold s.mu.
 func (s *controller) movedTo(cluster string) string {
 	if c := s.foreign[cluster]; c.Digest != "" && s.cfg.Shard.Declared() {
 		return c.Unit
@@ -126,8 +130,8 @@ func describeMove(folder string) string {
 	return "moved to " + folder + ", which another shard manages"
 }
 
-// startMoveReport ends the pending statuses of earlier commits. The commit of the move gets its status from the new shard. It needs
-// the lock.
+// startMoveReport ends, in the background, the pending statuses that a moved cluster has on earlier commits. The new shard posts
+// the status on the commit that moved it. The caller must hold s.mu.
 func (s *controller) startMoveReport(ctx context.Context, commit string, c desired.Cluster, folder string) {
 	s.cfg.Log.Info("a cluster was moved to another shard", "cluster", c.Name, "commit", commit, "path", folder)
 	s.tasks.Go(func() {
@@ -140,9 +144,10 @@ func (s *controller) startMoveReport(ctx context.Context, commit string, c desir
 	})
 }
 
+// shardSeparator comes between the name of a comment and the name of its shard.
 const shardSeparator = "--"
 
-// shardHost gives a shard its own comments on pull requests.
+// shardHost gives a shard its own comments on pull requests, by appending the shard's name to the name of each comment.
 type shardHost struct {
 	host.Host
 	shard string
@@ -164,7 +169,7 @@ func (h shardHost) StickyComments(ctx context.Context, number int) (map[string]h
 	all, err := h.Host.StickyComments(ctx, number)
 	own := map[string]host.Comment{}
 	for name, c := range all {
-		if name, is := strings.CutSuffix(name, shardSeparator+h.shard); is {
+		if name, found := strings.CutSuffix(name, shardSeparator+h.shard); found {
 			own[name] = c
 		}
 	}

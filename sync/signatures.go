@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// repositoryTrail is the chain of what was refused for the whole repository: no name of a cluster,
-// which has a dot.
-const repositoryTrail = "repository"
+// repositoryAuditKey takes the place of the cluster name in audit records about the whole repository, such as a refused push. It
+// cannot collide with a cluster name, which always contains a dot.
+const repositoryAuditKey = "repository"
 
-// verifyCommit is the commit to be applied: the head, or what was applied last if a service that has just
-// started finds the head refused. It is false if there is nothing to be done.
+// verifyCommit checks the signatures of a new head, and returns the commit to apply. That is normally the head. If a service that
+// has just started finds the head refused, it is the last trusted commit. It returns false if there is nothing to apply.
 func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
 	if s.cfg.Signatures == nil {
 		return head, true
@@ -30,7 +30,7 @@ func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (git
 	}
 	if !a.Verdict.Refused {
 		if before != head.Hash {
-			head.Previous = before // what was refused in between never counted
+			head.Previous = before // refused commits in between were never accepted
 		}
 		if a.InForce && before != head.Hash {
 			s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Success, Description: a.Praise(before)})
@@ -39,10 +39,10 @@ func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (git
 	}
 	s.cfg.Log.Error("the push is not applied", "head", head.Hash, "commit", a.Verdict.Commit, "reason", a.Verdict.Reason.Cause())
 	s.postFailure(ctx, head.Hash, "quorate/signatures", commitstatus.Failure, a.Verdict.Reason.Prefix("not applied: "))
-	s.note(ctx, head, audit.Refused, a.Verdict.Reason)
+	s.auditPush(ctx, head, audit.Refused, a.Verdict.Reason)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.refused = head.Hash
+	s.refusedHead = head.Hash
 	return gitrepo.Commit{Hash: a.Commit}, a.Commit != "" && s.head.Hash == ""
 }
 
@@ -50,12 +50,12 @@ func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (git
 func (s *controller) isRefused(commit string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.refused == commit
+	return s.refusedHead == commit
 }
 
-// rewrittenHead is the commit that the branch no longer contains; empty if there is none. What was applied last is
-// compared too, for the process may have ended between the fetch and the telling.
-func (s *controller) rewrittenHead(head gitrepo.Commit) string {
+// findDroppedHead returns the earlier head that a force push removed from the branch, or "" if there is none. It also checks the
+// last trusted commit, because a previous process may have stopped after it fetched the force push but before it reported it.
+func (s *controller) findDroppedHead(head gitrepo.Commit) string {
 	if head.Rewritten {
 		return head.Previous
 	}
@@ -63,26 +63,26 @@ func (s *controller) rewrittenHead(head gitrepo.Commit) string {
 		return ""
 	}
 	last := s.cfg.Signatures.Anchor.Commit
-	if holds, err := s.cfg.Signatures.Histories.Holds(head.Hash, last); err != nil || holds {
-		return "" // the check of the head meets the same error, and reports it
+	if isAncestor, err := s.cfg.Signatures.Histories.Holds(head.Hash, last); err != nil || isAncestor {
+		return "" // verifyCommit runs into the same error, and reports it
 	}
 	return last
 }
 
-// reportForcePush says, and puts on record, that history was rewritten.
-func (s *controller) reportForcePush(ctx context.Context, head gitrepo.Commit, was string) {
-	s.cfg.Log.Warn("the branch was rewritten", "was", was, "is", head.Hash)
-	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", was))
+// reportForcePush reports in the log, a commit status and the audit log that the history of the branch was rewritten.
+func (s *controller) reportForcePush(ctx context.Context, head gitrepo.Commit, dropped string) {
+	s.cfg.Log.Warn("the branch was rewritten", "was", dropped, "is", head.Hash)
+	why := condition.Of(condition.BranchRewritten, "commit", fmt.Sprintf("%.10s", dropped))
 	s.postFailure(ctx, head.Hash, "quorate/history", commitstatus.Failure, why)
-	s.note(ctx, head, audit.Noticed, why)
+	s.auditPush(ctx, head, audit.Noticed, why)
 }
 
-// note puts on record what became of a push, whatever clusters it is about.
-func (s *controller) note(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
+// auditPush writes an audit record about a push as a whole, rather than about one cluster.
+func (s *controller) auditPush(ctx context.Context, head gitrepo.Commit, result audit.Result, why condition.Condition) {
 	now := time.Now()
-	s.writeAuditLog(context.WithoutCancel(ctx), repositoryTrail, func(ctx context.Context) error {
+	s.writeAuditLog(context.WithoutCancel(ctx), repositoryAuditKey, func(ctx context.Context) error {
 		return s.cfg.Auditor.Record(ctx, audit.Record{
-			Cluster: repositoryTrail, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
+			Cluster: repositoryAuditKey, Commit: head.Hash, Author: head.Author, Trigger: string(schedule.Poll),
 			Result: result, Reason: why.Cause(), Code: string(why.Code), Began: now, Ended: now,
 		})
 	})

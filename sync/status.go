@@ -15,42 +15,44 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// postLimit bounds the posting of one status, also while the service stops.
-const postLimit = 10 * time.Second
+// postTimeout bounds one write of a status or an audit record, also during a shutdown.
+const postTimeout = 10 * time.Second
 
-// applyContext is the name under which the fate of a commit is posted.
+// applyContext returns the context of the commit status that shows whether a commit was applied to a cluster.
 func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
-// postApplyStatus says it even while the service stops, or commits would stay pending for ever.
-// That it could not be said is logged: the poster keeps it and tries again.
+// postApplyStatus posts the apply status of a cluster on a commit.
 func (s *controller) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
 
+// postStatus posts a commit status. It does so even during a shutdown, because commits would otherwise stay pending forever. A
+// failure is only logged: the poster keeps the status and retries.
 func (s *controller) postStatus(ctx context.Context, posted commitstatus.Status) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	if err := s.cfg.Poster.Post(ctx, posted); err != nil {
 		s.cfg.Log.Warn("status not posted yet", "context", posted.Context, "error", err)
 	}
 }
 
-// A wait is what the reconciles of a cluster wait for, one after another.
-type wait struct {
-	what  condition.Condition
-	since time.Time
+// A waitState records what consecutive reconciles of a cluster have been waiting for, and since when.
+type waitState struct {
+	reason condition.Condition
+	since  time.Time
 }
 
-// after is the wait once another reconcile has ended.
-func (w wait) after(s status.Status, now time.Time) wait {
-	if why := s.SyncReason(); w.since.IsZero() || !why.Same(w.what) {
-		return wait{why, now}
+// updated returns the state after another reconcile has ended. The start time is reset if the reason has changed.
+func (w waitState) updated(s status.Status, now time.Time) waitState {
+	if why := s.SyncReason(); w.since.IsZero() || !why.Same(w.reason) {
+		return waitState{why, now}
 	}
 	return w
 }
 
-// endPending ends the pending statuses of earlier commits. Those with the same manifests share the result of this commit. The
-// others are superseded at once, as a success: their authors did nothing wrong, and no Git host has a state for it.
+// endPending ends a cluster's pending statuses on earlier commits. A commit with the same manifests gets the final result of this
+// commit. A commit with other manifests is immediately marked as superseded. That is posted as a success, because its author did
+// nothing wrong and no Git host has a state for it.
 func (s *controller) endPending(ctx context.Context, commit string, want desired.Cluster, state commitstatus.State, text string) {
 	commits := []string{commit}
 	name := applyContext(want.Name)
@@ -61,20 +63,21 @@ func (s *controller) endPending(ctx context.Context, commit string, want desired
 		case s.digestAt(old.Commit, want.Name) != want.Digest:
 			s.postApplyStatus(ctx, old.Commit, want.Name, commitstatus.Success, fmt.Sprintf("superseded by commit %.10s before it was applied", commit))
 		case state != commitstatus.Pending:
-			commits = append(commits, old.Commit) // its change may have been applied while later commits counted
-			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.changes(ctx, want, state, commits...)+text)
+			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
+			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.summarizeChanges(ctx, want, state, commits...)+text)
 		}
-		s.rollUpStale.Store(true) // that of the earlier commit may end now
+		s.rollUpStale.Store(true) // the roll-up of the earlier commit may be able to end now
 	}
 }
 
-// changes begins a success with what the commits changed, or with nothing if that is unknown. Only the audit log knows: the
-// last reconcile of a change has an empty plan, and may be another process's.
-func (s *controller) changes(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
+// summarizeChanges returns the prefix of a success status, such as "applied 3 changes; ", for the given commits. It returns ""
+// for other states, for a deletion, or if the number is unknown. The number comes from the audit log, because the last reconcile
+// of a change has an empty plan and may have run in another process.
+func (s *controller) summarizeChanges(ctx context.Context, want desired.Cluster, state commitstatus.State, commits ...string) string {
 	if state != commitstatus.Success || s.cfg.Auditor == nil || want.Policy.Deletion {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
 	switch n, err := s.cfg.Auditor.Changes(ctx, want.Name, commits...); {
 	case err != nil:
@@ -86,22 +89,24 @@ func (s *controller) changes(ctx context.Context, want desired.Cluster, state co
 	return "no changes; "
 }
 
-// commitDigests are the digests of all clusters by commit: a commit can supersede another for the whole fleet.
-type commitDigests struct {
-	mu sync.Mutex
-	of map[[2]string]map[string]string // by commit and state store
+// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for the whole fleet, and
+// the earlier commit should then be parsed only once.
+type digestCache struct {
+	mu       sync.Mutex
+	byCommit map[[2]string]map[string]string // by commit and state store
 }
 
+// maxDigestCommits is the number of commits at which the digestCache is cleared.
 const maxDigestCommits = 8
 
-// digestAt stands for what a commit says of a cluster; empty if that cannot be read any more.
+// digestAt returns the digest of a cluster's manifests at a commit, or "" if they can no longer be read.
 func (s *controller) digestAt(commit, cluster string) string {
 	store := s.cfg.Promotion.Current().Rules.StateStore
-	known := &s.digests
+	cache := &s.digests
 	key := [2]string{commit, store}
-	known.mu.Lock()
-	digest := known.of[key][cluster]
-	known.mu.Unlock()
+	cache.mu.Lock()
+	digest := cache.byCommit[key][cluster]
+	cache.mu.Unlock()
 	if digest != "" {
 		return digest
 	}
@@ -110,16 +115,16 @@ func (s *controller) digestAt(commit, cluster string) string {
 	for name, c := range manifests.Clusters(units) {
 		digests[name] = c.Digest
 	}
-	known.mu.Lock()
-	defer known.mu.Unlock()
-	if known.of == nil || len(known.of) == maxDigestCommits {
-		known.of = map[[2]string]map[string]string{}
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if cache.byCommit == nil || len(cache.byCommit) == maxDigestCommits {
+		cache.byCommit = map[[2]string]map[string]string{}
 	}
-	known.of[key] = digests
+	cache.byCommit[key] = digests
 	return digests[cluster]
 }
 
-// postFailure posts why a commit is not applied.
+// postFailure posts a status with the context name that says why a commit is not applied.
 func (s *controller) postFailure(ctx context.Context, commit, name string, state commitstatus.State, why condition.Condition) {
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: name, State: state, Description: commitstatus.Describe(why)})
 }

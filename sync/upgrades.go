@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/sync/upgrade"
 )
 
-// proposeUpgrades opens upgrade pull requests until ctx ends, if quorate.yaml asks for them. A service that only plans opens none,
-// and neither does one that follows a tag or a commit: no merge would move those.
+// proposeUpgrades opens upgrade pull requests until ctx ends, if quorate.yaml asks for them. It does nothing in a plan-only
+// service. It also does nothing if the service follows a tag or a commit, because a merge would not move those.
 func (r *repository) proposeUpgrades(ctx context.Context) {
 	s := r.service
 	if s.cfg.PlanOnly || r.Git.Tag != "" || r.Git.Commit != "" {
@@ -24,7 +24,7 @@ func (r *repository) proposeUpgrades(ctx context.Context) {
 			commit, book := r.promotion.Head()
 			return commit, book.Rules
 		},
-		Order: r.promotion.DecideOrder, IsSettled: r.promotion.IsSettled, Leads: s.active, Log: r.log,
+		Order: r.promotion.DecideOrder, IsSettled: r.promotion.IsSettled, Leads: s.isActive, Log: r.log,
 	}
 	proposer.Run(ctx)
 }

@@ -22,19 +22,20 @@ import (
 	"github.com/quorate/quorate/sync/view/web"
 )
 
-// WebConfig says where the UI, the health probes and the metrics are served, and to whom.
+// WebConfig configures the server for the UI, the health probes and the metrics.
 type WebConfig struct {
-	// Address is where to listen, such as ":8081"; empty for nowhere.
+	// Address is where to listen, such as ":8081". Empty disables the server.
 	Address string
 	// PublicURL, if set, makes statuses and notifications link to the UI.
 	PublicURL *url.URL
-	// HostNames are further names that browsers may use, besides that of PublicURL.
+	// HostNames are the host names that browsers may use in addition to that of PublicURL.
 	HostNames []string
-	// SignIn is nil if only this host may see the UI.
+	// SignIn configures authentication. If it is nil, only the local host may see the UI.
 	SignIn *web.SignIn
 }
 
-// startWebServer starts before the state directory is locked: a standby is alive, and not ready.
+// startWebServer starts serving the UI, the health probes and the metrics, if an address is configured. It is called before the
+// state directory is locked, so that a standby can report that it is alive but not ready.
 func (s *Service) startWebServer() (stop func(), err error) {
 	cfg := s.cfg.Web
 	if cfg.Address == "" {
@@ -46,8 +47,8 @@ func (s *Service) startWebServer() (stop func(), err error) {
 	}
 	s.log.Info("showing health, metrics and pages", "address", listener.Addr().String())
 	s.cfg.Listeners.OnListen("http://" + listener.Addr().String())
-	s.elector.Web.SetHandler(s.WebHandler(serviceNames(listener.Addr())...))
-	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // until the last reconcile has finished
+	s.elector.Web.SetHandler(s.WebHandler(serviceNameSuffixes(listener.Addr())...))
+	return serveHTTP(context.Background(), listener, &s.elector.Web), nil // it must serve until the last reconcile has finished
 }
 
 // WebHandler serves the UI, its API, the health probes and the metrics. hostNames are added to those of [WebConfig].
@@ -56,13 +57,13 @@ func (s *Service) WebHandler(hostNames ...string) http.Handler {
 	return web.Handler(web.Config{
 		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
 		SignIn: cfg.SignIn, Check: s.RequestCheck, Names: slices.Concat(hostNames, cfg.HostNames),
-		Pause: s.pauseButton((*state.Store).SetPause), Resume: s.pauseButton((*state.Store).Resume),
+		Pause: s.newPauseHandler((*state.Store).SetPause), Resume: s.newPauseHandler((*state.Store).Resume),
 	})
 }
 
-// serviceNames are the suffixes of Kubernetes service names, unless the address is loopback: the network that a laptop
-// is on could make up such a name.
-func serviceNames(address net.Addr) []string {
+// serviceNameSuffixes returns the suffixes of Kubernetes service names, which the UI accepts as host names. It returns none for a
+// loopback address, because the DNS of a laptop's network could forge such a name.
+func serviceNameSuffixes(address net.Addr) []string {
 	if at, ok := address.(*net.TCPAddr); ok && at.IP.IsLoopback() {
 		return nil
 	}
@@ -77,8 +78,8 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 		return // the next reconcile reports it
 	}
 	sources.Plan = func(context.Context, desired.Cluster) (reconcile.Planned, error) { return planned, nil }
-	others := slices.DeleteFunc(checkup.Checks(), func(check string) bool { return check == "backups" || check == "certificates" })
-	facts, err := sources.Gather(ctx, c, others...)
+	skippedChecks := slices.DeleteFunc(checkup.Checks(), func(check string) bool { return check == "backups" || check == "certificates" })
+	facts, err := sources.Gather(ctx, c, skippedChecks...)
 	if err != nil {
 		return
 	}
@@ -92,12 +93,14 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	}
 }
 
-// standBy shows that another service leads. The reason is why this one is not ready; empty if it is.
-func (s *Service) standBy(reason string) {
+// showStandby shows in the health probes and the metrics that another service leads. reason says why this service is not ready;
+// it is empty if the service is ready.
+func (s *Service) showStandby(reason string) {
 	s.health.StandBy(reason)
 	s.metrics.Leads(false)
 }
 
+// showLeading shows in the health probes and the metrics that this service leads, and loads the earlier reconciles into the UI.
 func (s *Service) showLeading(repos []*repository) {
 	s.health.Begin()
 	s.metrics.Leads(true)
@@ -111,8 +114,9 @@ func (s *Service) showLeading(repos []*repository) {
 	}
 }
 
-// auditor writes to the audit log and to the UI; nil for a plan-only service, which has nothing to record.
-func (r *repository) auditor() audit.Recorder {
+// newAuditRecorder returns a recorder that writes to the audit log and to the UI. It returns nil for a plan-only service, which
+// has nothing to record.
+func (r *repository) newAuditRecorder() audit.Recorder {
 	if r.service.cfg.PlanOnly {
 		return nil
 	}
@@ -129,7 +133,7 @@ func (r *repository) reportAuditPush(pending int, err error) {
 	r.service.board.SetAuditFailure(r.Name, failure)
 }
 
-// withLinks adds links to the UI to statuses, if it has a public URL.
+// withLinks wraps a poster so that each status links to the UI, if the UI has a public URL.
 func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 	if s.cfg.Web.PublicURL == nil {
 		return next
@@ -137,8 +141,9 @@ func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 	return web.Linked{Next: next, Public: s.cfg.Web.PublicURL}
 }
 
-// publishPlan stores the page of a pull request's plan, and returns its public URLs, if any.
-func (s *Service) publishPlan(p render.Page) (one, all string) {
+// publishPlan stores the page of a pull request's plan. It returns the public URLs of the plan for this cluster and of the plans
+// for all clusters. Both are empty if the UI has no public URL.
+func (s *Service) publishPlan(p render.Page) (clusterURL, overviewURL string) {
 	if s.cfg.Web.Address == "" {
 		return "", ""
 	}
@@ -149,10 +154,10 @@ func (s *Service) publishPlan(p render.Page) (one, all string) {
 	return web.PlanPages(s.cfg.Web.PublicURL, p.Head, p.Cluster)
 }
 
-// describeCommit leaves author and subject empty if they cannot be read.
+// describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.
 func (r *repository) describeCommit(commit string) web.Commit {
 	if commit == "" {
-		return web.Commit{} // and do not wait for a mirror that is being fetched
+		return web.Commit{} // return early, to avoid waiting for a mirror that is being fetched
 	}
 	author, subject, _ := r.git.About(commit)
 	return web.Commit{Hash: commit, Subject: subject, Author: author}

@@ -1,40 +1,39 @@
 package topology
 
-// Alarm notifies operators when a metric of the cluster stays on the wrong side of a threshold.
+// Alarm is a CloudWatch alarm on a metric of the cluster.
 type Alarm struct {
-	// Name is unique in account and region, and begins with [AlarmPrefix].
+	// Name is unique in the account and region, and starts with [AlarmPrefix].
 	Name        string `json:"name"`
 	Description string `json:"description"`
-	// Watches is the Auto Scaling group or the target group that the metric is of, and
-	// LoadBalancer the load balancer in front of a target group.
+	// Watches is the Auto Scaling group or target group that the metric measures. For a target group, LoadBalancer is the load
+	// balancer in front of it.
 	Watches      Ref `json:"watches"`
 	LoadBalancer Ref `json:"loadBalancer,omitzero"`
-	// Namespace, Metric and Statistic are CloudWatch's words.
+	// Namespace, Metric and Statistic have the same values as in CloudWatch.
 	Namespace string `json:"namespace"`
 	Metric    string `json:"metric"`
 	Statistic string `json:"statistic"`
-	// Comparison is CloudWatch's word for how the metric stands to the threshold while
-	// something is wrong.
+	// Comparison is the CloudWatch comparison operator that is true while the metric breaches the threshold.
 	Comparison string  `json:"comparison"`
 	Threshold  float64 `json:"threshold"`
-	// Period is how long one data point takes, in seconds. Something is wrong when
-	// Datapoints of the last Periods are.
+	// Period is the length of one data point in seconds. The alarm fires when Datapoints of the last Periods data points breach
+	// the threshold.
 	Period     int `json:"period"`
 	Periods    int `json:"periods"`
 	Datapoints int `json:"datapoints"`
-	// MissingData is what a missing data point counts for, in CloudWatch's words.
+	// MissingData is CloudWatch's TreatMissingData setting, such as [Breaching].
 	MissingData string `json:"missingData"`
-	// AlarmActions, OKActions and NoDataActions are the ARNs of who is told; sorted.
+	// AlarmActions, OKActions and NoDataActions are the sorted ARNs to notify when the alarm enters each state.
 	AlarmActions  []string `json:"alarmActions"`
 	OKActions     []string `json:"okActions"`
 	NoDataActions []string `json:"noDataActions,omitempty"`
-	// Enabled lets the alarm act.
+	// Enabled is CloudWatch's ActionsEnabled setting.
 	Enabled   bool      `json:"enabled"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`
 }
 
-// Words of CloudWatch.
+// CloudWatch namespaces, comparison operators and missing-data settings.
 const (
 	NamespaceAutoScaling = "AWS/AutoScaling"
 	NamespaceNetworkELB  = "AWS/NetworkELB"
@@ -44,11 +43,11 @@ const (
 	NotBreaching         = "notBreaching"
 )
 
-// AlarmPrefix begins the names of all alarms of a cluster, and of no other cluster's.
+// AlarmPrefix returns the prefix of all alarm names of a cluster. No other cluster's alarms have this prefix.
 func AlarmPrefix(cluster string) string { return "quorate/" + cluster + "/" }
 
-// TagAlarms marks the control-plane groups of clusters that have alarms, so that CloudWatch is not asked about the
-// others.
+// TagAlarms is set on the control-plane groups of clusters that have alarms. Quorate skips the CloudWatch calls for clusters
+// without it.
 const TagAlarms = "quorate.dev/alarms"
 
 func (a Alarm) Ref() Ref { return Ref{KindAlarm, a.Name} }

@@ -1,39 +1,39 @@
 package topology
 
-// AutoScalingGroup keeps a number of instances of one instance group alive. Desired
-// capacity is no field: it is given when the group is made and belongs to AWS and
-// to autoscalers from then on.
+// AutoScalingGroup is the Auto Scaling group of one kops instance group. It has no field for the desired capacity: Quorate sets
+// that when it creates the group, and then leaves it to AWS and to autoscalers.
 type AutoScalingGroup struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
-	// LaunchTemplate is what new instances are made from, and Template the digest of
-	// the content the group is pinned to ([LaunchTemplate.Digest]).
+	// LaunchTemplate is the template for new instances. Template is the [LaunchTemplate.Digest] of the version that the group
+	// is pinned to.
 	LaunchTemplate Ref    `json:"launchTemplate"`
 	Template       string `json:"template"`
-	// Follows is "$Latest" or "$Default" for a group that names its version so, as
-	// kops's groups do, and empty for a group that is pinned to a number. It is only
-	// found and never wanted: Template is what that version is now.
+	// Follows is "$Latest" or "$Default" if the group uses that version alias, as groups created by kops do. Template is then
+	// the digest of the version that the alias currently resolves to. Follows is empty if the group is pinned to a version
+	// number, and is only set in an observed topology.
 	Follows string `json:"follows,omitempty"`
-	// KubernetesVersion is what its new instances run, without a v: that of its boot files ([BootVersion]).
+	// KubernetesVersion is the version that new instances run, without the "v" prefix. It comes from the boot files
+	// ([BootVersion]).
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// BootFiles are what its instances boot from besides user data, sorted by path; none for bastions. They are
-	// written at the group's turn, together with its template version.
+	// BootFiles are the state store files that instances need at boot, sorted by path. Bastions have none. The files are
+	// written when the rollout reaches the group, together with its launch template version.
 	BootFiles []BootFile `json:"bootFiles,omitempty"`
-	// BootFilesPending is why the files cannot be known yet; empty if they are.
+	// BootFilesPending is the reason why the boot files cannot be computed yet, or empty.
 	BootFilesPending string `json:"bootFilesPending,omitempty"`
-	// BootHash is what the template version that it is pinned to asks of their configuration; empty where it
-	// does not say. It is only found and never wanted.
+	// BootHash is the hash of the nodeup configuration that the user data of the pinned template version expects. It is empty
+	// if the user data has no hash, and is only set in an observed topology.
 	BootHash string `json:"bootHash,omitempty"`
-	// Mixed is zero for a group whose instances all are what the template says.
+	// Mixed is the mixed instances policy, or zero if the group has none.
 	Mixed   MixedInstances `json:"mixed,omitzero"`
 	Min     int            `json:"min"`
 	Max     int            `json:"max"`
 	Subnets []Ref          `json:"subnets"` // sorted
-	// Zones are the zones of the subnets, sorted: where the group's instances can be.
+	// Zones are the availability zones of the subnets, sorted.
 	Zones        []string `json:"zones"`
 	TargetGroups []Ref    `json:"targetGroups"` // sorted
-	// ClassicLoadBalancers are load balancers of the old kind that the instances join:
-	// the cluster's own, and given ones by name; sorted.
+	// ClassicLoadBalancers are the Classic load balancers that instances register with, sorted. Those that the cluster does not
+	// own are [Given] references by name.
 	ClassicLoadBalancers []Ref `json:"classicLoadBalancers,omitempty"`
 	// Metrics are the CloudWatch group metrics collected each minute, sorted.
 	Metrics            []string `json:"metrics"`
@@ -42,12 +42,12 @@ type AutoScalingGroup struct {
 	// MaxInstanceLifetime is in seconds; zero for none.
 	MaxInstanceLifetime int  `json:"maxInstanceLifetime"`
 	CapacityRebalance   bool `json:"capacityRebalance"`
-	// BalancerHealth says of a control-plane group that AWS ends instances on the word of a load balancer: all at once, when the
-	// API is down. It is only found and never wanted.
+	// BalancerHealth is true if a control-plane group uses ELB health checks. AWS would then terminate all control-plane
+	// instances at once when the API is down. It is only set in an observed topology.
 	BalancerHealth bool `json:"balancerHealth,omitempty"`
 	// WarmPool is zero for a group without one.
 	WarmPool WarmPool `json:"warmPool,omitzero"`
-	// Tags are all passed on to the instances.
+	// Tags are all propagated to the instances.
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`
 }

@@ -2,14 +2,13 @@ package topology
 
 import "maps"
 
-// Bindings tell which AWS id stands behind a reference. actual fills them from what
-// it finds, and apply extends a copy as it makes things. The facts that are no
-// resources ([KindImage], [KindRootDevice], [KindTemplateVersion], [KindHostedZone], [KindStateStore]) live here too.
+// Bindings maps references to AWS IDs. Package actual fills it with what it observes, and package apply adds to a copy as it
+// creates resources. It also has entries that are not resources: [KindImage], [KindRootDevice], [KindTemplateVersion],
+// [KindHostedZone] and [KindStateStore].
 type Bindings map[Ref]string
 
-// ID returns the AWS id of a reference: an id, an ARN (load balancers, target
-// groups, listeners) or a name (IAM, key pairs, Auto Scaling groups), whichever
-// AWS's calls take. A [Given] reference is its own id.
+// ID returns the identifier that AWS calls expect for a reference: an ID, an ARN (load balancers, target groups, listeners) or
+// a name (IAM, key pairs, Auto Scaling groups). The ID of a [Given] reference is its name.
 func (b Bindings) ID(ref Ref) (id string, ok bool) {
 	if ref.Kind == KindGiven {
 		return ref.Name, true
@@ -18,7 +17,7 @@ func (b Bindings) ID(ref Ref) (id string, ok bool) {
 	return id, ok
 }
 
-// Clone returns a copy to extend.
+// Clone returns a copy that is never nil, so that the caller can add to it.
 func (b Bindings) Clone() Bindings {
 	if b == nil {
 		return Bindings{}

@@ -7,26 +7,25 @@ import (
 	"strings"
 )
 
-// BootFile is a file of the state store that the instances of one group boot from. An instance refuses to boot
-// unless its user data has the hash of its configuration, so the files change when the group is given its
-// template version.
+// BootFile is a state store file that the instances of one group read at boot. An instance only boots if the hash in its user
+// data matches its nodeup configuration, so the files must change together with the group's launch template version.
 type BootFile struct {
-	// Path is below the cluster's folder of the store.
+	// Path is relative to the cluster's folder in the state store.
 	Path    string `json:"path"`
 	Content string `json:"content"`
 }
 
-// Configures reports whether the file is the one whose hash instances compare.
+// Configures reports whether the file is the nodeup configuration, whose hash instances verify at boot.
 func (f BootFile) Configures() bool { return strings.HasSuffix(f.Path, "/nodeupconfig.yaml") }
 
-// Hash is the file's SHA-256 in base64, as user data has it.
+// Hash returns the file's SHA-256 in base64, the format used in user data.
 func (f BootFile) Hash() string {
 	sum := sha256.Sum256([]byte(f.Content))
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// Boots reports whether new instances of the group find the configuration that their user data ask for. Others
-// wait for it, for as long as it takes.
+// Boots reports whether the group's nodeup configuration has the hash that its user data expects. If it does not, new instances
+// wait indefinitely for a matching configuration.
 func (g AutoScalingGroup) Boots() bool {
 	for _, f := range g.BootFiles {
 		if f.Configures() && g.BootHash != "" && g.BootHash != f.Hash() {
@@ -36,8 +35,8 @@ func (g AutoScalingGroup) Boots() bool {
 	return true
 }
 
-// BootVersion is the version of Kubernetes that instances run which boot from these files, without a v; empty
-// if they do not say.
+// BootVersion returns the Kubernetes version in the nodeup configuration among files, without the "v" prefix. It returns "" if
+// there is none.
 func BootVersion(files []BootFile) string {
 	for _, f := range files {
 		if !f.Configures() {
@@ -52,8 +51,8 @@ func BootVersion(files []BootFile) string {
 	return ""
 }
 
-// BootKeypairID is the ID of the primary key pair of a keyset, such as kubernetes-ca, that instances expect which boot from
-// these files; empty if they do not say.
+// BootKeypairID returns the ID of the primary key pair that the nodeup configuration among files lists for a keyset, such as
+// kubernetes-ca. It returns "" if there is none.
 func BootKeypairID(files []BootFile, keyset string) string {
 	for _, f := range files {
 		_, section, _ := strings.Cut("\n"+f.Content, "\nKeypairIDs:\n")
@@ -69,14 +68,14 @@ func BootKeypairID(files []BootFile, keyset string) string {
 	return ""
 }
 
-// EtcdManagerReplacesMembers is the first release of etcd-manager that takes in a member with an empty volume under an
-// existing name (pkg/controller/replacement.go in its source).
+// EtcdManagerReplacesMembers is the first etcd-manager release that lets a member with an empty volume rejoin under an existing
+// name (see pkg/controller/replacement.go in etcd-manager).
 const EtcdManagerReplacesMembers = "v3.0.20260531"
 
 var etcdManagerImage = regexp.MustCompile(`(?m)^\s*(?:- )?image: \S+:v?(\d\.\d\.\d{8})`)
 
-// EtcdManagerVersion is the oldest version of etcd-manager that instances run which boot from these files, such as
-// v3.0.20260707. Versions sort as strings. It is empty if the tag of an image does not tell.
+// EtcdManagerVersion returns the oldest etcd-manager version in the etcd manifests among files, such as v3.0.20260707. These
+// versions sort as strings. It returns "" if any manifest has no image tag with a version.
 func EtcdManagerVersion(files []BootFile) (oldest string) {
 	for _, f := range files {
 		if !strings.HasPrefix(f.Path, "manifests/etcd/") {

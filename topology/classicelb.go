@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// ClassicELB is a load balancer of the first generation, as older versions of kops put it in
-// front of the API servers. A network load balancer takes its place when the manifest says so.
+// ClassicELB is a Classic load balancer, which older versions of kops put in front of the API servers. Quorate replaces it with
+// a network load balancer when the manifest asks for one.
 type ClassicELB struct {
-	// Name is the Name tag, "api.CLUSTER"; it is the identity.
+	// Name is the Name tag, "api.CLUSTER", which identifies the load balancer.
 	Name string `json:"name"`
-	// AWSName is the name AWS knows, shortened and hashed by kops's rule.
+	// AWSName is the load balancer's name in AWS; see [LoadBalancerName].
 	AWSName        string            `json:"awsName"`
 	Internal       bool              `json:"internal"`
 	Subnets        []Ref             `json:"subnets"`        // sorted
@@ -28,8 +28,7 @@ type ClassicELB struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-// ClassicListener is a port of a [ClassicELB], with the port of the instances behind it. The
-// protocols are TCP, or SSL with a certificate.
+// ClassicListener maps a port of a [ClassicELB] to a port on its instances. The protocols are TCP, or SSL with a certificate.
 type ClassicListener struct {
 	Port             int    `json:"port"`
 	Protocol         string `json:"protocol"`
@@ -39,7 +38,7 @@ type ClassicListener struct {
 	Certificate string `json:"certificate,omitempty"`
 }
 
-// ClassicCheck is how a [ClassicELB] asks its instances how they are; times in seconds.
+// ClassicCheck is the health check of a [ClassicELB]. Times are in seconds.
 type ClassicCheck struct {
 	// Target is PROTOCOL:PORT.
 	Target             string `json:"target"`
@@ -49,31 +48,31 @@ type ClassicCheck struct {
 	UnhealthyThreshold int    `json:"unhealthyThreshold"`
 }
 
-// AccessLog is where a load balancer writes down who called.
+// AccessLog is the S3 location of a load balancer's access log.
 type AccessLog struct {
 	Bucket string `json:"bucket"`
 	Prefix string `json:"prefix,omitempty"`
-	// Interval is in minutes, 5 or 60; zero for a network load balancer, which has none to choose.
+	// Interval is 5 or 60 minutes. It is zero for a network load balancer, which has no such setting.
 	Interval int `json:"interval,omitempty"`
 }
 
-// IsAPI tells the load balancer of the API servers from that of the bastions.
+// IsAPI reports whether the load balancer is for the API servers rather than the bastions.
 func (l ClassicELB) IsAPI() bool { return strings.HasPrefix(l.Name, "api.") }
 
 func (l ClassicELB) Ref() Ref { return Ref{KindClassicELB, l.Name} }
 
-// Replaces says which Classic load balancer a network load balancer takes the place of.
+// Replaces records which Classic load balancer a network load balancer is replacing.
 type Replaces struct {
-	// AWSName is the name of the old one.
+	// AWSName is the name of the Classic load balancer.
 	AWSName string
-	// Since is when every name was seen to lead to the new one.
+	// Since is when all DNS names were first seen to point to the network load balancer.
 	Since time.Time
 }
 
-// Tag is the value of [TagReplaces]: NAME@TIME, in characters that AWS takes in a tag.
+// Tag returns the value for [TagReplaces]: NAME@TIME, using only characters that AWS allows in tags.
 func (r Replaces) Tag() string { return r.AWSName + "@" + r.Since.UTC().Format(time.RFC3339) }
 
-// ParseReplaces reads the value of [TagReplaces]; ok is false if Quorate did not write it.
+// ParseReplaces parses the value of [TagReplaces]. ok is false if the value does not have the format of [Replaces.Tag].
 func ParseReplaces(tag string) (r Replaces, ok bool) {
 	name, since, found := strings.Cut(tag, "@")
 	at, err := time.Parse(time.RFC3339, since)

@@ -1,6 +1,6 @@
 package topology
 
-// DHCPOptions is a set of DHCP options; AWS cannot change one, only make another.
+// DHCPOptions is a DHCP option set. Option sets are immutable in AWS, so a change needs a new one.
 type DHCPOptions struct {
 	Name              string    `json:"name"`
 	DomainName        string    `json:"domainName"`

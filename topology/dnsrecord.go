@@ -1,23 +1,22 @@
 package topology
 
-// These are the values that kops writes into records which the dns-controller will keep. They are no real addresses:
-// the ranges are for documentation and for private use.
+// Placeholder addresses that kops writes into the records that dns-controller later updates. They are from the ranges reserved
+// for documentation and private use.
 const (
 	PlaceholderIPv4 = "203.0.113.123"
 	PlaceholderIPv6 = "fd00:dead:add::"
 )
 
-// DNSRecord is a name in the cluster's hosted zone. Records carry no tags: whose they
-// are, their names and their targets tell.
+// DNSRecord is a record in the cluster's hosted zone. Records have no tags, so ownership is inferred from their names and
+// targets.
 type DNSRecord struct {
-	// Name is the whole name, without the dot at the end.
+	// Name is the fully qualified name, without the trailing dot.
 	Name string `json:"name"`
 	// Type is "A" or "AAAA".
 	Type string     `json:"type"`
 	Zone HostedZone `json:"zone"`
-	// Alias is the load balancer that the name stands for. A record without one belongs to the dns-controller, which
-	// runs inside the cluster. Quorate makes it once, so that no resolver remembers for minutes that there is no such
-	// name, and never changes it afterwards.
+	// Alias is the load balancer that the record points to. A record without an alias is managed by dns-controller inside the
+	// cluster. Quorate creates such a record once, so that resolvers do not cache NXDOMAIN for minutes, and never updates it.
 	Alias Ref `json:"alias,omitzero"`
 	// Values are addresses; empty for an alias.
 	Values []string `json:"values,omitempty"`

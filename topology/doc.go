@@ -1,10 +1,9 @@
-// Package topology answers one question: what is a cluster made of?
+// Package topology defines the model of a cluster's AWS resources that all stages share.
 //
-// It is the model that all stages share. desired builds a [Topology] from manifests, actual builds one from AWS, diff
-// compares the two, and apply turns the differences into calls. Start with [Resource] and [Topology], then open the
-// file of one kind of resource (subnet.go, say).
+// Package desired builds a [Topology] from manifests, actual builds one from AWS, diff compares the two, and apply turns the
+// differences into API calls. Start with [Resource] and [Topology], then read the file of one resource kind, such as subnet.go.
 //
-// Values are plain and canonical: sorted slices, masked prefixes, defaults filled in, no pointers, no AWS ids and no
-// SDK types. So comparing is plain equality. The AWS ids are in [Bindings] and nowhere else. The package imports only
-// the standard library.
+// Values are plain and canonical, so they can be compared for equality: slices are sorted, prefixes are masked and defaults are
+// filled in. There are no pointers or SDK types, and the AWS IDs of the cluster's own resources are only in [Bindings]. The
+// package imports only the standard library.
 package topology

@@ -1,10 +1,8 @@
 package topology
 
-// EgressOnlyGateway lets the IPv6 traffic of private subnets out of a VPC, and
-// nothing in.
+// EgressOnlyGateway is an egress-only internet gateway, which allows outbound IPv6 traffic from private subnets.
 type EgressOnlyGateway struct {
-	// Name is the cluster's name. That of a shared gateway is the id of its VPC:
-	// manifests do not give the gateway's own id.
+	// Name is the cluster name. A shared gateway is named by the ID of its VPC, because manifests do not have the gateway's ID.
 	Name      string    `json:"name"`
 	VPC       Ref       `json:"vpc,omitzero"`
 	Tags      Tags      `json:"tags"`

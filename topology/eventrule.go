@@ -5,16 +5,16 @@ import (
 	"fmt"
 )
 
-// EventRule is a rule of EventBridge that sends one kind of event to one target.
+// EventRule is an EventBridge rule that sends one type of event to one target.
 type EventRule struct {
 	// Name is both the AWS name (its cluster part shortened by kops's rule) and the
 	// Name tag.
 	Name string `json:"name"`
-	// Pattern says which events, as [CanonicalPattern] writes it. It may be wanted in other words, and is written in
-	// these: kops, too, has to find what it would write.
+	// Pattern is the event pattern. An observed pattern is in the form of [CanonicalPattern]. A desired pattern may be
+	// formatted differently, and is written to AWS verbatim so that kops sees no difference either.
 	Pattern string `json:"pattern"`
 	Enabled bool   `json:"enabled"`
-	// Target is the queue that gets the events; zero if it does not get them.
+	// Target is the queue that receives the events, or zero if the rule does not target the cluster's queue.
 	Target    Ref       `json:"target,omitzero"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`
@@ -22,8 +22,8 @@ type EventRule struct {
 
 func (r EventRule) Ref() Ref { return Ref{KindEventRule, r.Name} }
 
-// CanonicalPattern rewrites an event pattern so that patterns that differ in spaces
-// and in the order of their keys alone are the same text.
+// CanonicalPattern normalizes the whitespace and key order of an event pattern, so that patterns can be compared as strings. It
+// returns an error if the pattern is not a JSON object.
 func CanonicalPattern(pattern string) (string, error) {
 	var fields map[string]any
 	if err := json.Unmarshal([]byte(pattern), &fields); err != nil {

@@ -2,50 +2,47 @@ package topology
 
 import "strings"
 
-// HostedZone says which zone of Route 53 a cluster keeps its records in. Zones are
-// never made: they exist before the cluster does. Which one it is, AWS must be asked;
-// the id is bound to [HostedZoneRef].
+// HostedZone selects the Route 53 zone that has the cluster's records. Quorate never creates zones. Package actual resolves the
+// selection and binds the zone ID to [HostedZoneRef].
 type HostedZone struct {
-	// Name is the zone's name, without the dot at the end, or its id, which has no
-	// dot at all.
+	// Name is the zone's DNS name without the trailing dot, or its ID. An ID contains no dots.
 	Name string `json:"name"`
-	// Enclosing means that every zone will do whose name the given name lies in. As with kops, the one with the longest
-	// name is taken.
+	// Enclosing also accepts a zone for any parent domain of Name. As in kops, the zone with the longest name wins.
 	Enclosing bool `json:"enclosing,omitempty"`
-	// Private zones answer only in the networks that they are associated with.
+	// Private selects a private zone, which only resolves in its associated VPCs.
 	Private bool `json:"private,omitempty"`
 }
 
-// HostedZoneRef is what the id of a cluster's hosted zone is bound to.
+// HostedZoneRef returns the key of the cluster's hosted zone ID in [Bindings].
 func HostedZoneRef(cluster string) Ref { return Ref{KindHostedZone, cluster} }
 
-// IsZero reports that there is no zone: the cluster keeps no records.
+// IsZero reports whether no zone is selected, which means that the cluster has no DNS records.
 func (z HostedZone) IsZero() bool { return z == HostedZone{} }
 
-// IsID reports whether the name is a zone's id.
+// IsID reports whether Name is a zone ID rather than a DNS name.
 func (z HostedZone) IsID() bool { return z.Name != "" && !strings.Contains(z.Name, ".") }
 
-// Encloses reports whether a record of that name can be in the zone of this name.
+// Encloses reports whether a record name equals the zone's name or is a subdomain of it.
 func (z HostedZone) Encloses(record string) bool {
 	return record == z.Name || strings.HasSuffix(record, "."+z.Name)
 }
 
-// UnknownZone stands in policies for the id of the cluster's hosted zone. No zone
-// can have it for an id, and IAM would never grant anything with it.
+// UnknownZone is the placeholder for the cluster's hosted zone ID in IAM policies. It is not a valid zone ID, so a policy that
+// still contains it grants access to no zone.
 const UnknownZone = "{hosted-zone}"
 
-// ZoneARN ends the ARN of the cluster's zone in a wanted policy; see [WithZone].
+// ZoneARN is the suffix of the hosted zone's ARN in a desired policy; see [WithZone].
 const ZoneARN = "route53:::hostedzone/" + UnknownZone
 
-// NeedsZone reports whether a policy mentions the cluster's zone.
+// NeedsZone reports whether a policy document contains the hosted zone placeholder.
 func NeedsZone(document string) bool { return strings.Contains(document, ZoneARN) }
 
-// WithZone writes a zone's id into a policy that is wanted.
+// WithZone replaces the hosted zone placeholder in a desired policy with the zone ID.
 func WithZone(document, id string) string {
 	return strings.ReplaceAll(document, ZoneARN, strings.ReplaceAll(ZoneARN, UnknownZone, id))
 }
 
-// WithoutZone turns [WithZone] around for a policy that was found.
+// WithoutZone replaces the zone ID in an observed policy with the placeholder. It is the inverse of [WithZone].
 func WithoutZone(document, id string) string {
 	return strings.ReplaceAll(document, WithZone(ZoneARN, id)+`"`, ZoneARN+`"`)
 }

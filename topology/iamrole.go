@@ -1,13 +1,12 @@
 package topology
 
-// IAMRole is a role with the policies written into it and attached to it.
+// IAMRole is an IAM role with its inline and attached policies.
 type IAMRole struct {
 	Name string `json:"name"`
-	// TrustPolicy says who may assume the role. Policies are canonical JSON, as
-	// [CanonicalPolicy] writes it. An ARN holds the number of the account, so Provider
-	// stands in this one as its printed reference.
+	// TrustPolicy defines who may assume the role, in the form of [CanonicalPolicy]. The ARN of Provider is replaced by its
+	// printed reference, because the ARN contains the account ID.
 	TrustPolicy string `json:"trustPolicy"`
-	// Provider vouches for who may assume a service account's role; zero for instances.
+	// Provider is the OIDC provider that a service account's role trusts. It is zero for instance roles.
 	Provider Ref `json:"provider,omitzero"`
 	// InlinePolicies is sorted by name.
 	InlinePolicies []InlinePolicy `json:"inlinePolicies"`
@@ -19,11 +18,11 @@ type IAMRole struct {
 	Ownership           Ownership `json:"ownership"`
 }
 
-// InlinePolicy is a policy document that lives in its role.
+// InlinePolicy is a policy that is embedded in a role.
 type InlinePolicy struct {
 	Name string `json:"name"`
-	// Document may be wanted in other words than the canonical ones, and is written in these: kops, too, has to
-	// find what it would write.
+	// Document is the policy as JSON. A desired document need not be canonical. It is written to AWS verbatim so that kops sees
+	// no difference either.
 	Document string `json:"document"`
 }
 

@@ -7,57 +7,56 @@ import (
 	"time"
 )
 
-// An Instance is one EC2 instance of a cluster, as observed. Instances are never wanted one by one, for Auto Scaling
-// groups make them. So they are facts that a plan checks, and no resources.
+// An Instance is an observed EC2 instance of a cluster. It is not a [Resource]: Auto Scaling groups launch instances, so a plan
+// inspects them but never asks for a particular one.
 type Instance struct {
-	// ID is the EC2 instance id, the only name an instance has.
+	// ID is the EC2 instance ID.
 	ID string `json:"id"`
-	// Group is the Auto Scaling group; the zero reference when the instance left it.
+	// Group is the instance's Auto Scaling group, or zero if it is in none.
 	Group Ref `json:"group"`
-	// Detached is the group that the instance left so that the group makes another one beside it; the
-	// zero reference for all others.
+	// Detached is the group that the instance was detached from to make the group launch a replacement, or zero.
 	Detached Ref `json:"detached,omitzero"`
-	// NodePool is that of Karpenter for which it was launched; empty for all others.
+	// NodePool is the Karpenter node pool that launched the instance, or empty.
 	NodePool string `json:"nodePool,omitempty"`
 	Role     Role   `json:"role"`
 	Zone     string `json:"zone"`
 	Subnet   Ref    `json:"-"`
-	// InstanceType is what it is, whatever its group asks for by now.
+	// InstanceType is the actual type, which may differ from the type that the group launches now.
 	InstanceType string `json:"instanceType,omitempty"`
-	// Template is the digest of the launch-template content the instance was made
-	// from (see [LaunchTemplate.Digest]); empty when that version is gone.
+	// Template is the [LaunchTemplate.Digest] of the version that the instance was launched from. It is empty if that version
+	// has been deleted.
 	Template string `json:"template"`
-	// KubernetesVersion is that of the template the instance was made from; empty when it is unknown,
-	// as that version is gone or its user data is another tool's.
+	// KubernetesVersion is the version that the instance's launch template version installs. It is empty if unknown, for
+	// example because the template version was deleted or another tool wrote its user data.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
 	// State is EC2's instance state: pending, running, shutting-down, stopping, …
 	State string `json:"state"`
-	// Lifecycle is Auto Scaling's word: Pending, InService, Terminating, …
+	// Lifecycle is the Auto Scaling lifecycle state: Pending, InService, Terminating, …
 	Lifecycle string `json:"lifecycle,omitempty"`
-	// Healthy is Auto Scaling's own judgement of the instance.
+	// Healthy is the health status that Auto Scaling reports.
 	Healthy   bool       `json:"healthy"`
 	PrivateIP netip.Addr `json:"privateIP"`
 	Launched  time.Time  `json:"launched"`
-	// ReadyAfter is how long after its launch the instance was first seen to do its part of the work
-	// ([TagReadyAfter]); zero where that has not been observed yet.
+	// ReadyAfter is the time from launch until the instance was first seen ready ([TagReadyAfter]), or zero if it has not been
+	// seen ready.
 	ReadyAfter time.Duration `json:"readyAfter,omitzero"`
 	// MountedGiB has the values of [TagMountedSize] by ETCD/MEMBER; nil unless Quorate grew a volume of the instance.
 	MountedGiB map[string]int `json:"mountedGiB,omitempty"`
 }
 
-// InService reports whether AWS counts the instance as a working part of its group.
-// It says nothing of what runs on it.
+// InService reports whether the instance is running, in service and healthy according to AWS. It does not check the node or its
+// workloads.
 func (m Instance) InService() bool {
 	return m.State == "running" && m.Lifecycle == "InService" && m.Healthy
 }
 
-// Warm reports whether the instance waits in its group's warm pool, or is on its way
-// there. It runs nothing of the cluster and is no part of the group's strength.
+// Warm reports whether the instance is in, or is entering, its group's warm pool. Such an instance is not a node and does not
+// count towards the group's capacity.
 func (m Instance) Warm() bool { return strings.HasPrefix(m.Lifecycle, "Warmed:") }
 
-// Gone reports whether the instance is on its way out, or out already.
+// Gone reports whether the instance is terminating, stopping or detaching, or has terminated or stopped.
 func (m Instance) Gone() bool {
-	if m.Warm() { // one that stands still there is as it should be
+	if m.Warm() { // being stopped is normal in a warm pool
 		return strings.HasPrefix(m.Lifecycle, "Warmed:Terminat") || m.State == "shutting-down" || m.State == "terminated"
 	}
 	switch m.State {
@@ -67,24 +66,23 @@ func (m Instance) Gone() bool {
 	return strings.HasPrefix(m.Lifecycle, "Terminat") || strings.HasPrefix(m.Lifecycle, "Detach")
 }
 
-// TagLeaving is the key of the tag on a control-plane instance that is being taken out of service to be
-// replaced, with the moment (RFC 3339) when that began. An instance that is to stay after all loses it when it
-// is given back.
+// TagLeaving is set on a control-plane instance that is being taken out of service for replacement. Its value is the start time
+// (RFC 3339). The tag is removed if the instance is returned to service.
 const TagLeaving = "quorate.dev/leaving"
 
-// TagLeadershipTransfer is the key of the tag on a control-plane instance that counts the attempts to move etcd leadership
-// off it. apply/controlplane writes and reads its value.
+// TagLeadershipTransfer is set on a control-plane instance to count the attempts to move etcd leadership off it. Package
+// apply/controlplane defines its value.
 const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
 
-// TagEtcdVersions is the key of the tag on a control-plane instance that was running when the version of etcd was changed in
-// the state store. Its value is the versions from before.
+// TagEtcdVersions is set on a control-plane instance that was running when the etcd version changed in the state store. Its
+// value lists the previous versions.
 const TagEtcdVersions = "quorate.dev/etcd-versions"
 
-// TagMountedSize is followed by ETCD/MEMBER in the key of a tag on a control-plane instance whose etcd volume Quorate grew. Its
-// value is the size in GiB that the volume had before, which its file system keeps until another instance mounts it.
+// TagMountedSize is followed by ETCD/MEMBER in the key of a tag on a control-plane instance whose etcd volume Quorate has
+// resized. Its value is the previous size in GiB. The file system keeps that size until another instance mounts the volume.
 const TagMountedSize = "quorate.dev/mounted-size/"
 
-// Members are the instances that count for a group: neither gone, nor waiting in its warm pool.
+// Members returns the instances of a group that are neither gone nor in its warm pool.
 func Members(group Ref, instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.Gone() || m.Warm() })
 }

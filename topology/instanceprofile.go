@@ -1,10 +1,11 @@
 package topology
 
-// InstanceProfile hands a role to instances.
+// InstanceProfile is an IAM instance profile.
 type InstanceProfile struct {
 	// Name is the profile's name, also for a shared one.
 	Name string `json:"name"`
-	// Role is given, by its name, for a shared profile that was found, and zero for one that is wanted.
+	// Role is the profile's IAM role. For a shared profile, it is a [Given] reference by name in an observed topology, and zero
+	// in a desired one.
 	Role      Ref       `json:"role,omitzero"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

@@ -2,10 +2,10 @@ package topology
 
 // InternetGateway is an internet gateway attached to a VPC.
 type InternetGateway struct {
-	// Name is the cluster's name. That of a shared gateway is the id of its VPC,
-	// which has at most one: manifests do not give the gateway's own id.
+	// Name is the cluster name. A shared gateway is named by the ID of its VPC, because manifests do not have the gateway's ID
+	// and a VPC has at most one gateway.
 	Name string `json:"name"`
-	// VPC is what it is attached to; zero when AWS has it unattached.
+	// VPC is the VPC that the gateway is attached to, or zero if it is detached.
 	VPC       Ref       `json:"vpc,omitzero"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

@@ -7,28 +7,30 @@ import (
 	"strings"
 )
 
-// Wherever the secret [CiliumPassword] exists, kops copies it into Cilium's addon, and the addon's hash into the [Channel].
-// No topology holds these keys: both sides of a plan have a stand-in, and the step that writes one of the two files puts
-// the keys in.
+// If the [CiliumPassword] secret exists, kops copies it into the Cilium addon and writes the addon's hash to the [Channel]. A
+// topology never contains these IPsec keys. The desired and observed topologies both have a placeholder, and the step that
+// writes either file substitutes the real keys.
 const (
-	// CiliumPassword is the path of the secret. Operators make it, and may replace it: quorate secret ciliumpassword.
+	// CiliumPassword is the path of the secret. Operators create or replace it with "quorate secret ciliumpassword".
 	CiliumPassword = "secrets/ciliumpassword"
-	// CiliumFolder has the addon.
+	// CiliumFolder is the state store folder of the Cilium addon.
 	CiliumFolder = "addons/networking.cilium.io/"
-	// IPsecStandIn is what kops is given as the secret, and NoIPsecKeys is what it makes of that in the addon.
+	// IPsecStandIn is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the placeholder
+	// in the addon.
 	IPsecStandIn = "keys: not-shown"
 	NoIPsecKeys  = "stringData:\n  " + IPsecStandIn + "\n"
 )
 
 var ipsecKeys = regexp.MustCompile(`(?m)^stringData:.*\n(?:\n* .*\n)*`)
 
-// WithIPsecKeys is the text of a file as it would be if Cilium's addon had other keys, which are given like [NoIPsecKeys].
-// Only the addon itself and the channel differ.
+// WithIPsecKeys returns the text of a state store file as it would be if the Cilium addon had the given keys, which have the
+// format of [NoIPsecKeys]. If text is the addon, its keys are replaced. If text is the channel, the addon's hash is replaced.
+// Other files are returned unchanged.
 func WithIPsecKeys(text, addon, keys string) string {
-	other := ipsecKeys.ReplaceAllLiteralString(addon, keys)
+	newAddon := ipsecKeys.ReplaceAllLiteralString(addon, keys)
 	if text == addon {
-		return other
+		return newAddon
 	}
-	hash := func(of string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(of))) }
-	return strings.Replace(text, hash(addon), hash(other), 1)
+	hash := func(content string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(content))) }
+	return strings.Replace(text, hash(addon), hash(newAddon), 1)
 }

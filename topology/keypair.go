@@ -1,11 +1,9 @@
 package topology
 
-// KeyPair is an SSH public key. Its name ends in the key's fingerprint, so another
-// key is another key pair.
+// KeyPair is an EC2 key pair for SSH. Its name ends in the key's fingerprint, so changing the key creates a new key pair.
 type KeyPair struct {
 	Name string `json:"name"`
-	// PublicKey is "TYPE BASE64" without the comment; empty for a shared key, and
-	// when AWS does not tell.
+	// PublicKey is "TYPE BASE64" without the comment. It is empty for a shared key pair, or if AWS does not return it.
 	PublicKey string    `json:"publicKey,omitempty"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

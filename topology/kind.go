@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// A Kind names a kind of resource in lower-case words joined by dashes; it is the
-// first half of a [Ref] and the word that appears in plans and logs.
+// A Kind is a resource type, written as lower-case words joined by dashes. It is the first part of a [Ref], and appears in
+// plans and logs.
 type Kind string
 
-// The kinds of resource a topology holds.
+// The kinds of resources in a topology.
 const (
 	KindDHCPOptions       Kind = "dhcp-options"
 	KindVPC               Kind = "vpc"
@@ -46,10 +46,10 @@ const (
 	KindAlarm             Kind = "alarm"
 )
 
-// Facts that a [Bindings] holds besides the ids of resources. They are references
-// without a [Resource] behind them: nothing of these kinds is ever made or removed.
+// Kinds of references that have no [Resource], such as the extra entries of [Bindings]. Quorate never creates or deletes
+// anything of these kinds.
 const (
-	// KindGiven is an AWS id written in the manifest, or met in AWS and not ours.
+	// KindGiven is an AWS ID that comes from the manifest, or that identifies an observed resource outside the topology.
 	KindGiven Kind = "given"
 	// KindImage binds an image name of the manifest to its AMI id.
 	KindImage Kind = "image"
@@ -59,35 +59,35 @@ const (
 	KindTemplateVersion Kind = "launch-template-version"
 	// KindHostedZone binds a cluster's name to the id of its hosted zone.
 	KindHostedZone Kind = "hosted-zone"
-	// KindStateStore, without a name, is bound to the URL of the cluster's folder in the kops state store.
+	// KindStateStore, with an empty name, is bound to the URL of the cluster's folder in the kops state store.
 	KindStateStore Kind = "state-store"
-	// KindManifest is a place in the files of a cluster: FILE:LINE:COLUMN.
+	// KindManifest is a position in a cluster's manifests: FILE:LINE:COLUMN.
 	KindManifest Kind = "manifest"
 	// KindEtcdData is the content of all etcd clusters of the named cluster. A restore replaces it.
 	KindEtcdData Kind = "etcd-data"
 )
 
-// every has an empty resource of each kind, parents before children: a resource only ever needs
-// resources of kinds that stand earlier, or of its own kind.
-var every = []Resource{
+// allKinds has a zero resource of each kind in dependency order: a resource only refers to earlier kinds or to its own kind.
+var allKinds = []Resource{
 	DHCPOptions{}, VPC{}, VPCCIDR{}, InternetGateway{}, EgressOnlyGateway{}, Subnet{}, ElasticIP{}, NATGateway{}, RouteTable{},
 	SecurityGroup{}, SecurityGroupRule{}, OIDCProvider{}, IAMRole{}, InstanceProfile{}, KeyPair{}, Volume{}, Queue{}, EventRule{},
 	TargetGroup{}, LoadBalancer{}, Listener{}, ClassicELB{}, DNSRecord{}, ZoneAssociation{}, StoreSecret{}, StoreFile{},
 	LaunchTemplate{}, AutoScalingGroup{}, LifecycleHook{}, ScalingPolicy{}, ScheduledAction{}, Alarm{},
 }
 
-// Kinds lists every kind, parents before children.
+// Kinds returns all resource kinds in dependency order.
 func Kinds() []Kind {
-	kinds := make([]Kind, len(every))
-	for i, r := range every {
+	kinds := make([]Kind, len(allKinds))
+	for i, r := range allKinds {
 		kinds[i] = r.Ref().Kind
 	}
 	return kinds
 }
 
-// rank is the place of a kind in [Kinds]. Kinds of facts come first, and what is given last: kops lists the same way, and compares
-// the security groups of a load balancer as they are listed.
-var rank = func() map[Kind]int {
+// kindRank is the sort position of each kind. Resource kinds are in the order of [Kinds], and kinds without a resource come
+// before them. [KindGiven] comes last, because kops lists a load balancer's security groups that way and compares them in
+// order.
+var kindRank = func() map[Kind]int {
 	ranks := map[Kind]int{KindGiven: len(Kinds()) + 1}
 	for i, k := range Kinds() {
 		ranks[k] = i + 1
@@ -102,10 +102,10 @@ type Ref struct {
 	Name string
 }
 
-// Given refers to something by its AWS id. It needs no resource in the topology.
+// Given returns a reference by AWS ID to something that need not be in the topology.
 func Given(id string) Ref { return Ref{KindGiven, id} }
 
-// String is empty for the zero reference.
+// String returns "KIND/NAME", or "" for the zero reference.
 func (r Ref) String() string {
 	if r.IsZero() {
 		return ""
@@ -116,22 +116,22 @@ func (r Ref) String() string {
 // IsZero reports whether the reference names nothing.
 func (r Ref) IsZero() bool { return r == Ref{} }
 
-// MarshalText writes the printed form; the zero reference is empty.
+// MarshalText encodes the reference like [Ref.String].
 func (r Ref) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText reads the printed form.
+// UnmarshalText parses the format of [Ref.String].
 func (r *Ref) UnmarshalText(text []byte) error {
 	kind, name, _ := strings.Cut(string(text), "/")
 	*r = Ref{Kind(kind), name}
 	return nil
 }
 
-// CompareRefs orders references by the place of their kind in [Kinds], then by name.
+// CompareRefs orders references by the position of their kind in [Kinds], then by name.
 func CompareRefs(a, b Ref) int {
-	return cmp.Or(cmp.Compare(rank[a.Kind], rank[b.Kind]), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	return cmp.Or(cmp.Compare(kindRank[a.Kind], kindRank[b.Kind]), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 }
 
-// SortRefs returns a sorted copy without repetitions.
+// SortRefs returns a sorted copy without duplicates.
 func SortRefs(refs []Ref) []Ref {
 	sorted := slices.Clone(refs)
 	slices.SortFunc(sorted, CompareRefs)

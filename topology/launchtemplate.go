@@ -6,12 +6,11 @@ import (
 	"encoding/json"
 )
 
-// LaunchTemplate is what the instances of one group are made from. AWS keeps it in
-// numbered versions; this is the content of one of them.
+// LaunchTemplate is the content of one version of an instance group's EC2 launch template.
 type LaunchTemplate struct {
 	Name string `json:"name"`
-	// Image is the name or AMI id as the manifest writes it; actual writes the
-	// manifest's name for the AMI that it stands for.
+	// Image is the image name or AMI ID from the manifest. Package actual translates an observed AMI back to the manifest's
+	// name for it.
 	Image        string `json:"image"`
 	InstanceType string `json:"instanceType"`
 	// KeyPair and InstanceProfile are zero when there is none.
@@ -30,48 +29,46 @@ type LaunchTemplate struct {
 	EBSOptimized bool   `json:"ebsOptimized"`
 	CPUCredits   string `json:"cpuCredits,omitempty"`
 	Tenancy      string `json:"tenancy,omitempty"`
-	// Spot is zero for instances on demand.
+	// Spot is zero for on-demand instances.
 	Spot SpotOptions `json:"spot,omitzero"`
-	// UserData is the text that the instance boots from; empty for none, and as long as kops was not asked.
+	// UserData is the decoded user data. It is empty if there is none, or if kops has not rendered it yet.
 	UserData string `json:"userData,omitempty"`
-	// UserDataPending is why UserData cannot be known yet: an address that AWS has yet to give, keys that are
-	// not made. Until it is, no version is made.
+	// UserDataPending is the reason why UserData cannot be computed yet, such as an address that AWS has not assigned or keys
+	// that do not exist. No template version is created while it is set.
 	UserDataPending string `json:"userDataPending,omitempty"`
-	// EtcdSetup is a digest of what a control-plane instance boots from and its user data does not tell: the manifests and
-	// versions of etcd. With it a change of those is a roll. It stands in the version's description, which kops ignores.
+	// EtcdSetup is a digest of the etcd manifests and versions, which control-plane instances read at boot but which do not
+	// affect the user data. Including it makes a change to them roll the control plane. It is stored in the template version's
+	// description, which kops ignores.
 	EtcdSetup string `json:"etcdSetup,omitempty"`
-	// Tags are on the template, and on the instances, volumes and network
-	// interfaces made from it.
+	// Tags apply to the template, and to the instances, volumes and network interfaces launched from it.
 	Tags Tags `json:"tags"`
-	// UntaggedInterfaces leaves the network interfaces out of that, as kops 1.33 and older do.
+	// UntaggedInterfaces omits Tags from network interfaces, as kops 1.33 and older do.
 	UntaggedInterfaces bool      `json:"untaggedInterfaces,omitempty"`
 	Ownership          Ownership `json:"ownership"`
 }
 
-// Words that a group may write in place of a version's number. Instances that it makes
-// then change with the template, without the gate being asked whether they may.
+// Aliases that a group can use instead of a template version number. New instances of such a group pick up template changes
+// without going through the quorum gate.
 const (
 	LatestVersion  = "$Latest"
 	DefaultVersion = "$Default"
 )
 
-// EtcdSetupPrefix stands before [LaunchTemplate.EtcdSetup] in a description.
+// EtcdSetupPrefix precedes [LaunchTemplate.EtcdSetup] in the description of a template version.
 const EtcdSetupPrefix = "quorate.dev/etcd-setup="
 
-// SpotOptions ask for instances that AWS may take back. A group with a
-// [MixedInstances] policy has its price there and none here.
+// SpotOptions request Spot Instances. For a group with a [MixedInstances] policy, the price is in the policy instead.
 type SpotOptions struct {
 	// MaxPrice is in US dollars an hour.
 	MaxPrice string `json:"maxPrice"`
-	// DurationMinutes is how long AWS leaves the instance alone; zero for no promise.
+	// DurationMinutes is the Spot block duration, during which AWS does not interrupt the instance; zero for none.
 	DurationMinutes int `json:"durationMinutes,omitempty"`
-	// Interruption is what becomes of an instance that is taken back: "terminate",
-	// "stop" or "hibernate"; empty for AWS's default.
+	// Interruption is the interruption behavior: "terminate", "stop" or "hibernate"; empty for AWS's default.
 	Interruption string `json:"interruption,omitempty"`
 }
 
-// RootDevice is the [BlockDevice.Device] of the image's root device, whose real
-// name only the image knows ([KindRootDevice]).
+// RootDevice is the placeholder in [BlockDevice.Device] for the root device. The real device name depends on the image
+// ([KindRootDevice]).
 const RootDevice = "root"
 
 // BlockDevice is a disk of an instance.
@@ -92,8 +89,8 @@ type BlockDevice struct {
 
 func (t LaunchTemplate) Ref() Ref { return Ref{KindLaunchTemplate, t.Name} }
 
-// Digest tells contents apart. Two versions with the same digest make the same instance, so there is no roll from one
-// to the other. It is a prefix of a SHA-256.
+// Digest returns a short SHA-256 prefix of the template's content. Versions with the same digest launch identical instances, so
+// switching between them needs no rolling update.
 func (t LaunchTemplate) Digest() string {
 	content, err := json.Marshal(t)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A Lifecycle says how far a resource is managed. The names and meanings are those of kops's --lifecycle-overrides.
+// A Lifecycle defines to what extent Quorate manages a resource. The names and meanings match kops's --lifecycle-overrides.
 type Lifecycle string
 
 // The lifecycles.
@@ -25,7 +25,7 @@ const (
 	Ignore Lifecycle = "Ignore"
 )
 
-// Lifecycles lists them all.
+// Lifecycles returns all valid lifecycles.
 func Lifecycles() []Lifecycle {
 	return []Lifecycle{Sync, WarnIfInsufficientAccess, ExistsAndValidates, ExistsAndWarnIfChanges, Ignore}
 }
@@ -33,16 +33,17 @@ func Lifecycles() []Lifecycle {
 // Manages reports whether Quorate may change a resource that has this lifecycle.
 func (l Lifecycle) Manages() bool { return l == Sync || l == WarnIfInsufficientAccess }
 
-// A Task is the part of a kind that one of kops's task types manages.
+// A Task is the part of a resource kind that one kops task type manages.
 type Task struct {
-	// Name is kops's, such as IAMRolePolicy.
+	// Name is the kops task name, such as IAMRolePolicy.
 	Name string
 	Kind Kind
-	// Fields are JSON names. Without any, the task creates and deletes the resource, and has the fields of no other task.
+	// Fields are the JSON names of the fields that the task manages. A task without Fields creates and deletes the resource,
+	// and manages every field that no other task lists.
 	Fields []string
 }
 
-// tasks are the types of kops's package awstasks that a cluster on AWS uses.
+// tasks lists the task types from kops's awstasks package that a cluster uses.
 var tasks = []Task{
 	{"AutoscalingGroup", KindAutoScalingGroup, nil},
 	{"AutoscalingLifecycleHook", KindLifecycleHook, nil},
@@ -62,7 +63,7 @@ var tasks = []Task{
 	{"IAMRolePolicy", KindIAMRole, []string{"inlinePolicies", "managedPolicies"}},
 	{"InternetGateway", KindInternetGateway, nil},
 	{"LaunchTemplate", KindLaunchTemplate, nil},
-	// kops's groups follow the newest version of their template, so what they launch is the template's.
+	// kops groups use the latest template version, so the LaunchTemplate task decides what a group launches.
 	{"LaunchTemplate", KindAutoScalingGroup, []string{"launchTemplate", "template", "follows", "kubernetesVersion", "bootFiles", "bootFilesPending", "bootHash"}},
 	{"NatGateway", KindNATGateway, nil},
 	{"NetworkLoadBalancer", KindLoadBalancer, nil},
@@ -83,7 +84,7 @@ var tasks = []Task{
 	{"WarmPool", KindAutoScalingGroup, []string{"warmPool"}},
 }
 
-// TaskNames yields each name once, sorted.
+// TaskNames returns the distinct kops task names in sorted order.
 func TaskNames() iter.Seq[string] {
 	names := map[string]bool{}
 	for _, t := range tasks {
@@ -92,7 +93,7 @@ func TaskNames() iter.Seq[string] {
 	return slices.Values(slices.Sorted(maps.Keys(names)))
 }
 
-// TasksOf lists the tasks of a kind; none for the kinds that kops does not have, and for the state store.
+// TasksOf returns the kops tasks of a kind. State store kinds, and kinds that kops does not create, have none.
 func TasksOf(kind Kind) []Task {
 	return slices.DeleteFunc(slices.Clone(tasks), func(t Task) bool { return t.Kind != kind })
 }
@@ -100,7 +101,7 @@ func TasksOf(kind Kind) []Task {
 // A LifecycleOverride is one entry of quorate.dev/lifecycle-overrides: TASK=LIFECYCLE, or TASK/NAME=LIFECYCLE.
 type LifecycleOverride struct {
 	Task string
-	// Name is a pattern of [MatchName] for the name that plans print; empty for all resources of the task.
+	// Name is a [MatchName] pattern for the resource name that plans print. An empty name matches all resources of the task.
 	Name      string
 	Lifecycle Lifecycle
 }
@@ -112,26 +113,36 @@ func (o LifecycleOverride) String() string {
 	return o.Task + "/" + o.Name + "=" + string(o.Lifecycle)
 }
 
-// LifecycleOverrides are in the order in which they were written.
+// LifecycleOverrides lists overrides in the order of the annotation.
 type LifecycleOverrides []LifecycleOverride
 
-// Find returns the entry for one task of the resource with that name: the last one that has a matching name, or else the
-// last one without a name, or else Sync.
+// Find returns the override for a task and resource name. The last override with a matching name wins, then the last one
+// without a name. The default is Sync.
 func (all LifecycleOverrides) Find(task, name string) LifecycleOverride {
 	found := LifecycleOverride{Task: task, Lifecycle: Sync}
 	for _, o := range all {
-		if o.Task == task && (o.Name == "" && found.Name == "" || o.Name != "" && MatchName(o.Name, name)) {
+		if o.Task != task {
+			continue
+		}
+		isDefault := o.Name == "" && found.Name == "" // never replaces an override that matched by name
+		matchesName := o.Name != "" && MatchName(o.Name, name)
+		if isDefault || matchesName {
 			found = o
 		}
 	}
 	return found
 }
 
-// Of returns the entry for a field of a resource, by its JSON name. The empty field stands for creating and deleting it.
+// Of returns the override for one field of a resource, given the field's JSON name. An empty field selects the override for
+// creating and deleting the resource.
 func (all LifecycleOverrides) Of(ref Ref, field string) LifecycleOverride {
 	var task string
 	for _, t := range tasks {
-		if t.Kind == ref.Kind && (slices.Contains(t.Fields, field) || t.Fields == nil && task == "") {
+		if t.Kind != ref.Kind {
+			continue
+		}
+		isFallback := t.Fields == nil && task == ""
+		if slices.Contains(t.Fields, field) || isFallback {
 			task = t.Name
 		}
 	}
@@ -141,7 +152,7 @@ func (all LifecycleOverrides) Of(ref Ref, field string) LifecycleOverride {
 // Manages reports whether Quorate may create and delete the resource.
 func (all LifecycleOverrides) Manages(ref Ref) bool { return all.Of(ref, "").Lifecycle.Manages() }
 
-// MatchName reports whether a name equals a pattern in which * stands for any characters.
+// MatchName reports whether name matches pattern, in which * matches any sequence of characters.
 func MatchName(pattern, name string) bool {
 	if !strings.Contains(pattern, "*") {
 		return pattern == name

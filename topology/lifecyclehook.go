@@ -1,23 +1,21 @@
 package topology
 
-// LifecycleHook lets the instances of a group wait at a transition until they are told to go on. It has no tags. A hook
-// belongs to the cluster if its group does and its name is one that kops gives; other hooks belong to the tools that made
-// them.
+// LifecycleHook pauses the instances of a group during launch or termination. Hooks have no tags. A hook belongs to the cluster
+// if its group does and it has a name that kops uses. Other hooks belong to the tools that created them.
 type LifecycleHook struct {
-	// Name is the hook's own, which is unique within its group.
+	// Name is unique within the group.
 	Name  string `json:"name"`
 	Group Ref    `json:"group"`
 	// Transition is [Launching] or [Terminating].
 	Transition string `json:"transition"`
-	// DefaultResult is CONTINUE or ABANDON: what becomes of an instance that no handler
-	// lets go on.
+	// DefaultResult is CONTINUE or ABANDON. It applies if no handler completes the hook in time.
 	DefaultResult string `json:"defaultResult"`
 	// Heartbeat is how long an instance waits, in seconds.
 	Heartbeat int       `json:"heartbeat"`
 	Ownership Ownership `json:"ownership"`
 }
 
-// The transitions of AWS.
+// Auto Scaling lifecycle transitions.
 const (
 	Launching   = "autoscaling:EC2_INSTANCE_LAUNCHING"
 	Terminating = "autoscaling:EC2_INSTANCE_TERMINATING"
@@ -25,6 +23,6 @@ const (
 
 func (h LifecycleHook) Ref() Ref { return Ref{KindLifecycleHook, h.Group.Name + "/" + h.Name} }
 
-// TerminationHookName is the name that kops gives to the hook by which the node
-// termination handler gets time to drain the instances of an instance group.
+// TerminationHookName returns kops's name for the hook that gives the node termination handler time to drain the instances of
+// an instance group.
 func TerminationHookName(group string) string { return group + "-NTHLifecycleHook" }

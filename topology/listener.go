@@ -15,7 +15,7 @@ type Listener struct {
 	Ownership   Ownership `json:"ownership"`
 }
 
-// Ref is made of the load balancer's name and the port, which is what AWS keeps unique.
+// Ref identifies the listener by load balancer name and port, a combination that is unique in AWS.
 func (l Listener) Ref() Ref {
 	return Ref{KindListener, fmt.Sprintf("%s:%d", l.LoadBalancer.Name, l.Port)}
 }

@@ -2,16 +2,16 @@ package topology
 
 // LoadBalancer is a network load balancer.
 type LoadBalancer struct {
-	// Name is the Name tag, "api.CLUSTER"; it is the identity.
+	// Name is the Name tag, "api.CLUSTER", which identifies the load balancer.
 	Name string `json:"name"`
-	// AWSName is the name AWS knows, shortened and hashed by kops's rule.
+	// AWSName is the load balancer's name in AWS; see [LoadBalancerName].
 	AWSName  string `json:"awsName"`
 	Internal bool   `json:"internal"`
 	// Subnets is sorted by subnet.
 	Subnets        []SubnetMapping `json:"subnets"`
 	SecurityGroups []Ref           `json:"securityGroups"` // sorted
 	CrossZone      bool            `json:"crossZone"`
-	// AccessLog is zero for none. AWS writes one for TLS listeners only.
+	// AccessLog is zero if logging is off. AWS only logs the traffic of TLS listeners.
 	AccessLog AccessLog `json:"accessLog,omitzero"`
 	// AddressType is "ipv4" or "dualstack".
 	AddressType string    `json:"addressType"`
@@ -24,7 +24,7 @@ type SubnetMapping struct {
 	Subnet Ref `json:"subnet"`
 	// PrivateIPv4 is a fixed address of an internal load balancer, or empty.
 	PrivateIPv4 string `json:"privateIPv4,omitempty"`
-	// Allocation is the elastic IP of a public one, or zero.
+	// Allocation is the Elastic IP of an internet-facing load balancer, or zero.
 	Allocation Ref `json:"allocation,omitzero"`
 }
 

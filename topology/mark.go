@@ -2,29 +2,29 @@ package topology
 
 import "slices"
 
-// Tags by which the service remembers what it did. They are no part of a topology: no manifest wants them, and no plan misses
-// them. The first four are on Auto Scaling groups while a roll or a repair is in progress, and are not passed on to
-// instances; apply/controlplane/repair writes and reads their values.
+// Marks are tags in which Quorate records its own progress. They are not part of a topology, so they never show up as a
+// difference in a plan. The first four are set on Auto Scaling groups during a rollout or repair, and are not propagated to
+// instances. Package apply/controlplane/repair defines their values.
 const (
-	// TagHalted is on a group whose roll halted that of the whole cluster.
+	// TagHalted is set on the group whose rolling update halted the cluster's rollout.
 	TagHalted = "quorate.dev/halted"
-	// TagRolledFrom is on a group that rolls, until the new template has proved itself on it.
+	// TagRolledFrom is set on a group that is rolling, until the new launch template is proven to work for it.
 	TagRolledFrom = "quorate.dev/rolled-from"
-	// TagEnded is on a group of which an instance was ended because it did not recover.
+	// TagEnded is set on a group after Quorate has terminated one of its instances for failing to recover.
 	TagEnded = "quorate.dev/ended"
-	// TagUnhealthy is on a group whose instance is away although it had been back before.
+	// TagUnhealthy is set on a group whose instance was ready earlier and has become unhealthy.
 	TagUnhealthy = "quorate.dev/unhealthy"
-	// TagSuspended is on a group whose Launch process Quorate has suspended for a scale-down; apply/node writes it.
+	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
-	// TagApplied is on the cluster's security groups once a service has fully applied the cluster. It proves that when the state
-	// store is lost. kops minds tags of others on Auto Scaling groups, but not on these.
+	// TagApplied is set on the cluster's security groups once Quorate has fully applied the cluster, so that this fact survives
+	// the loss of the state store. kops ignores unknown tags on security groups, but not on Auto Scaling groups.
 	TagApplied = "quorate.dev/applied"
 )
 
-// MarkTags are all of them that tell of repairs and rolls, sorted.
+// MarkTags lists the marks that record rollouts and repairs, sorted.
 var MarkTags = []string{TagEnded, TagHalted, TagRolledFrom, TagUnhealthy}
 
-// IsMark reports whether a tag is one by which the service remembers something.
+// IsMark reports whether key is one of the tags in which Quorate records its own progress.
 func IsMark(key string) bool {
 	return key == TagApplied || key == TagSuspended || slices.Contains(MarkTags, key)
 }

@@ -1,19 +1,17 @@
 package topology
 
-// MixedInstances lets a group launch several instance types, or spot instances. The
-// zero value is no policy: every instance is what the launch template says. The
-// defaults of AWS are filled in.
+// MixedInstances is a mixed instances policy with AWS's defaults filled in. It lets a group launch several instance types, or
+// Spot Instances. The zero value means no policy.
 type MixedInstances struct {
-	// Overrides stand in the order in which AWS prefers them; none means the
-	// template's instance type alone.
+	// Overrides are in priority order. If there are none, the group uses the launch template's instance type.
 	Overrides []InstanceOverride `json:"overrides,omitempty"`
 	// OnDemandStrategy is "prioritized" or "lowest-price".
 	OnDemandStrategy string `json:"onDemandStrategy"`
-	// OnDemandBase instances come before any spot instance, and of those above it
-	// OnDemandPercent are on demand.
+	// OnDemandBase is the number of on-demand instances to launch before any Spot Instance. OnDemandPercent is the on-demand
+	// share of the remaining instances.
 	OnDemandBase    int `json:"onDemandBase"`
 	OnDemandPercent int `json:"onDemandPercent"`
-	// SpotStrategy is how AWS chooses among the types of spot instances.
+	// SpotStrategy is the Spot allocation strategy.
 	SpotStrategy string `json:"spotStrategy"`
 	// SpotPools is how many of the cheapest types are used; zero for strategies other
 	// than "lowest-price".
@@ -22,14 +20,14 @@ type MixedInstances struct {
 	SpotMaxPrice string `json:"spotMaxPrice,omitempty"`
 }
 
-// What AWS fills in where a policy says nothing.
+// AWS's defaults for a mixed instances policy.
 const (
 	DefaultOnDemandPercent = 100
 	DefaultSpotStrategy    = SpotLowestPrice
 	DefaultSpotPools       = 2
 )
 
-// The strategies that other choices depend on.
+// Allocation strategies that affect other settings.
 const (
 	OnDemandPrioritized = "prioritized"
 	OnDemandLowestPrice = "lowest-price"
@@ -39,7 +37,7 @@ const (
 // IsZero reports whether there is no policy. A policy always has a strategy.
 func (m MixedInstances) IsZero() bool { return m.OnDemandStrategy == "" }
 
-// OnDemand is how many of n instances are on demand; AWS rounds in their favour.
+// OnDemand returns how many of n instances are on-demand. Like AWS, it rounds up.
 func (m MixedInstances) OnDemand(n int) int {
 	if m.IsZero() || n <= m.OnDemandBase {
 		return n
@@ -47,8 +45,8 @@ func (m MixedInstances) OnDemand(n int) int {
 	return m.OnDemandBase + ((n-m.OnDemandBase)*m.OnDemandPercent+99)/100
 }
 
-// DefaultOnDemandStrategy is the one that AWS chooses: types in a list have an order,
-// those that meet requirements have none.
+// DefaultOnDemandStrategy returns the strategy that AWS uses if none is set: lowest-price for instance requirements, which have
+// no order, and prioritized otherwise.
 func (m MixedInstances) DefaultOnDemandStrategy() string {
 	if len(m.Overrides) > 0 && m.Overrides[0].InstanceType == "" {
 		return OnDemandLowestPrice
@@ -56,15 +54,14 @@ func (m MixedInstances) DefaultOnDemandStrategy() string {
 	return OnDemandPrioritized
 }
 
-// InstanceOverride is an instance type to use, or what types have to be like.
+// InstanceOverride is either an instance type or a set of instance requirements.
 type InstanceOverride struct {
 	InstanceType string `json:"instanceType,omitempty"`
 	// Requirements are zero if there is an instance type.
 	Requirements InstanceRequirements `json:"requirements,omitzero"`
 }
 
-// InstanceRequirements choose instance types by what they have. Types with burstable
-// CPUs are taken too, as kops asks for.
+// InstanceRequirements select instance types by their attributes. kops asks for burstable types to be included.
 type InstanceRequirements struct {
 	VCPUs     Bounds   `json:"vcpus"`
 	MemoryMiB Bounds   `json:"memoryMiB"`
@@ -73,7 +70,7 @@ type InstanceRequirements struct {
 	Burstable string `json:"burstable"`
 }
 
-// Bounds are a range; Max is zero for no upper end.
+// Bounds is an inclusive range. A Max of zero means no upper limit.
 type Bounds struct {
 	Min int `json:"min"`
 	Max int `json:"max,omitempty"`

@@ -12,31 +12,30 @@ const (
 	nameHashLen = 6  // characters, kops's choice
 )
 
-// MaxLoadBalancerName is what AWS allows for load balancers and target groups, in
-// characters.
+// MaxLoadBalancerName is the maximum length of a load balancer or target group name in AWS.
 const MaxLoadBalancerName = 32
 
-// IAMName is the name that kops gives to a role or instance profile: the text
-// itself, or its beginning and a hash where IAM has no room for all of it.
-func IAMName(text string) string { return fitting(text, maxIAMName) }
+// IAMName returns kops's name for a role or instance profile. Text that exceeds IAM's length limit is truncated and gets a hash
+// suffix.
+func IAMName(text string) string { return truncateName(text, maxIAMName) }
 
-// IsCutName tells whether a role's name may be one that [IAMName] cut short.
+// IsCutName reports whether a role name may have been truncated by [IAMName].
 func IsCutName(name string) bool { return len(name) == maxIAMName }
 
-// LoadBalancerName is what AWS calls a load balancer or target group. kops always adds
-// the hash, even to a name that is short enough.
+// LoadBalancerName returns kops's AWS name for a load balancer or target group. kops always appends the hash, even if the name
+// is short enough.
 func LoadBalancerName(prefix, cluster string) string {
 	return HashedName(prefix+"-"+strings.ReplaceAll(cluster, ".", "-"), MaxLoadBalancerName)
 }
 
-// HashedName shortens a text so that it fits the limit together with a dash and a
-// hash of the whole text, by kops's rule.
+// HashedName appends a dash and a hash of text to text, as kops does. It truncates text so that the result has at most limit
+// characters.
 func HashedName(text string, limit int) string {
 	keep := min(len(text), limit-1-nameHashLen)
 	return text[:keep] + "-" + nameHash(text)
 }
 
-// Minor is the 34 of Kubernetes v1.34.2; ok is false if it has none.
+// Minor returns the minor number of a Kubernetes version, such as 34 for v1.34.2. ok is false if the version cannot be parsed.
 func Minor(version string) (minor int, ok bool) {
 	text, ok := strings.CutPrefix(strings.TrimPrefix(version, "v"), "1.")
 	if !ok {
@@ -54,26 +53,25 @@ func nameHash(text string) string {
 	return strings.ToLower(base32.HexEncoding.EncodeToString(h.Sum(nil)))[:nameHashLen]
 }
 
-// Rooms that kops gives to the cluster's name in front of the ends that it adds.
+// kops's limits for the cluster name part of a resource name, before it appends a suffix.
 const (
-	queueRoom     = 75 // characters; SQS allows 80 in all
-	eventRuleRoom = 40 // characters; EventBridge allows 64 in all
+	maxQueuePrefix     = 75 // characters; SQS allows 80 in all
+	maxEventRulePrefix = 40 // characters; EventBridge allows 64 in all
 )
 
-// TerminationQueueName is the name that kops gives to the queue of a cluster's node
-// termination handler.
+// TerminationQueueName returns kops's name for the SQS queue of a cluster's node termination handler.
 func TerminationQueueName(cluster string) string {
-	return fitting(strings.ReplaceAll(cluster, ".", "-"), queueRoom) + "-nth"
+	return truncateName(strings.ReplaceAll(cluster, ".", "-"), maxQueuePrefix) + "-nth"
 }
 
-// EventRuleName is the name that kops gives to a cluster's rule for a kind of event;
-// with no event it is what the names of all the cluster's rules begin with.
+// EventRuleName returns kops's name for a cluster's EventBridge rule for one event type. With an empty event, it returns the
+// prefix of all the cluster's rule names.
 func EventRuleName(cluster, event string) string {
-	return fitting(cluster, eventRuleRoom) + "-" + event
+	return truncateName(cluster, maxEventRulePrefix) + "-" + event
 }
 
-// fitting is the text itself if there is room for it, and else hashed.
-func fitting(text string, limit int) string {
+// truncateName returns text unchanged if it fits the limit, and its [HashedName] otherwise.
+func truncateName(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}

@@ -7,9 +7,9 @@ import (
 
 // OIDCProvider makes IAM trust the tokens that a cluster issues to its service accounts.
 type OIDCProvider struct {
-	// Issuer is the HTTPS URL that the tokens name as their issuer.
+	// Issuer is the HTTPS URL in the tokens' issuer claim.
 	Issuer string `json:"issuer"`
-	// ClientIDs are the audiences that tokens may be for, sorted.
+	// ClientIDs are the allowed token audiences, sorted.
 	ClientIDs []string `json:"clientIDs"`
 	// Thumbprints are SHA-1 fingerprints of the issuer's certificate authorities, in
 	// lower-case hexadecimal, sorted.
@@ -18,7 +18,8 @@ type OIDCProvider struct {
 	Ownership   Ownership `json:"ownership"`
 }
 
-// OIDCProviderRef names a provider as its ARN ends: by the issuer without its scheme.
+// OIDCProviderRef returns the reference for an issuer's provider. Its name is the issuer URL without the scheme, as in the
+// provider's ARN.
 func OIDCProviderRef(issuer string) Ref {
 	return Ref{KindOIDCProvider, strings.TrimPrefix(issuer, "https://")}
 }
@@ -27,5 +28,5 @@ func (p OIDCProvider) Ref() Ref { return OIDCProviderRef(p.Issuer) }
 
 var s3Region = regexp.MustCompile(`\b(s3\.(?:dualstack\.)?)[a-z0-9-]+(\.amazonaws\.)`)
 
-// InAnyRegion replaces the region of an issuer in S3 by *, because a manifest does not say where a bucket is.
+// InAnyRegion replaces the region in an S3 issuer URL with *, because a manifest does not specify a bucket's region.
 func InAnyRegion(issuer string) string { return s3Region.ReplaceAllString(issuer, "$1*$2") }

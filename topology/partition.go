@@ -2,16 +2,16 @@ package topology
 
 import "strings"
 
-// TestPartition is that of kops's own regions that do not exist, whose manifests mention other partitions at will.
+// TestPartition is the partition of kops's fictional test regions. Manifests for these regions may refer to any partition.
 const TestPartition = "aws-test"
 
-// partitions are those of AWS, by the prefix of their regions' names.
+// partitions maps region name prefixes to AWS partitions.
 var partitions = map[string]string{
 	"us-gov-": "aws-us-gov", "cn-": "aws-cn", "eusc-": "aws-eusc", "us-test-": TestPartition,
 	"us-iso-": "aws-iso", "us-isob-": "aws-iso-b", "us-isof-": "aws-iso-f", "eu-isoe-": "aws-iso-e",
 }
 
-// Partition is the part of AWS that a region is in, as in aws or aws-cn.
+// Partition returns the AWS partition of a region, such as aws or aws-cn.
 func Partition(region string) string {
 	for prefix, partition := range partitions {
 		if strings.HasPrefix(region, prefix) {

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// CanonicalPolicy rewrites an IAM policy document so that documents that mean the
-// same are the same text: keys sorted, the lists that IAM treats as sets sorted, a
-// single element unwrapped, statements in order. Conditions keep their lists: kops
-// writes some with one element, and IAM hands documents back as they were written.
+// CanonicalPolicy normalizes an IAM policy document, so that equivalent documents can be compared as strings. It sorts keys and
+// the lists that IAM treats as sets, and unwraps single-element lists. Statements keep their order. Lists in conditions are
+// left alone, because kops writes some with one element and IAM returns documents as they were written. It returns an error if
+// the document is not JSON.
 func CanonicalPolicy(document string) (string, error) {
 	var policy any
 	if err := json.Unmarshal([]byte(document), &policy); err != nil {
@@ -20,6 +20,7 @@ func CanonicalPolicy(document string) (string, error) {
 	return string(canonical), err
 }
 
+// canonicalValue normalizes a decoded JSON value in place. key is the object key that v is stored under, or "".
 func canonicalValue(v any, key string) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -35,8 +36,8 @@ func canonicalValue(v any, key string) any {
 	return v
 }
 
-// canonicalList unwraps single elements, but keeps Statement a list: IAM accepts
-// both there, and a list is what users expect to read.
+// canonicalList sorts a list, or unwraps its only element. Statement stays a list in its original order: IAM accepts both
+// forms, and users expect to see a list.
 func canonicalList(list []any, key string) any {
 	for i := range list {
 		list[i] = canonicalValue(list[i], "")

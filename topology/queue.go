@@ -2,15 +2,14 @@ package topology
 
 import "strings"
 
-// Queue is the SQS queue that AWS tells of instances that are about to go. The node
-// termination handler in the cluster reads it.
+// Queue is the SQS queue in which AWS announces upcoming instance terminations to the cluster's node termination handler.
 type Queue struct {
 	// Name is both the AWS name (shortened by kops's rule) and the Name tag.
 	Name string `json:"name"`
-	// Retention is how long a message waits to be read, in seconds.
+	// Retention is the message retention period in seconds.
 	Retention int `json:"retention"`
-	// Policy says who may send, as canonical JSON. It names the queue itself by its
-	// ARN without the account, which a manifest does not know; see [Queue.PolicyIn].
+	// Policy is the queue's access policy as canonical JSON. The queue's ARN in it has no account ID, because manifests do not
+	// know the account; see [Queue.PolicyIn].
 	Policy    string    `json:"policy"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`
@@ -18,7 +17,7 @@ type Queue struct {
 
 func (q Queue) Ref() Ref { return Ref{KindQueue, q.Name} }
 
-// PolicyIn is the policy as AWS has it in an account.
+// PolicyIn returns the policy with the account ID inserted into the queue's ARN.
 func (q Queue) PolicyIn(account string) string {
 	return strings.ReplaceAll(q.Policy, "::"+q.Name, ":"+account+":"+q.Name)
 }
@@ -28,12 +27,12 @@ func PolicyWithoutAccount(policy, queue, account string) string {
 	return strings.ReplaceAll(policy, ":"+account+":"+queue, "::"+queue)
 }
 
-// AccountOf is the account in an ARN; empty if there is none.
+// AccountOf returns the account ID in an ARN, or "" if there is none.
 func AccountOf(arn string) string {
-	const place = 4 // arn:PARTITION:SERVICE:REGION:ACCOUNT:…
-	parts := strings.SplitN(arn, ":", place+2)
-	if len(parts) < place+2 {
+	const accountField = 4 // arn:PARTITION:SERVICE:REGION:ACCOUNT:…
+	parts := strings.SplitN(arn, ":", accountField+2)
+	if len(parts) < accountField+2 {
 		return ""
 	}
-	return parts[place]
+	return parts[accountField]
 }

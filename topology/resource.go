@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// A Resource is one thing on AWS, as a plain value: one of the structs of this package. Besides what is its own, each has
-// a field Ownership, and Tags where AWS has any.
+// A Resource is one AWS resource as a plain value. Every implementation is a struct in this package with an Ownership field,
+// and with a Tags field if the resource can be tagged.
 type Resource interface {
 	// Ref names the resource; no two resources of a topology share it.
 	Ref() Ref
 }
 
-// Owner tells whether a resource is ours to change.
+// Owner returns the Ownership field of a resource.
 func Owner(r Resource) Ownership {
 	return reflect.ValueOf(r).FieldByName("Ownership").Interface().(Ownership)
 }
 
-// Labels are the tags wanted or found on a resource; nil where AWS has none.
+// Labels returns the Tags field of a resource, or nil if its kind has no tags.
 func Labels(r Resource) Tags {
 	if tags := reflect.ValueOf(r).FieldByName("Tags"); tags.IsValid() {
 		return tags.Interface().(Tags)
@@ -26,35 +26,35 @@ func Labels(r Resource) Tags {
 	return nil
 }
 
-// Needs lists what must exist before a resource: all that it refers to, sorted. Every reference is in the same topology,
-// or of [KindGiven].
-func Needs(r Resource) []Ref { return SortRefs(refsIn(reflect.ValueOf(r))) }
+// Needs returns all references in a resource, sorted. These must exist before the resource can be created. Each one is either
+// in the same topology or of [KindGiven].
+func Needs(r Resource) []Ref { return SortRefs(collectRefs(reflect.ValueOf(r))) }
 
-func refsIn(v reflect.Value) (refs []Ref) {
+// collectRefs returns the non-zero references in v, searching slices and exported struct fields recursively.
+func collectRefs(v reflect.Value) (refs []Ref) {
 	switch v.Kind() {
 	case reflect.Slice:
 		for i := range v.Len() {
-			refs = append(refs, refsIn(v.Index(i))...)
+			refs = append(refs, collectRefs(v.Index(i))...)
 		}
 	case reflect.Struct:
-		if ref, is := reflect.TypeAssert[Ref](v); is && !ref.IsZero() {
+		if ref, ok := reflect.TypeAssert[Ref](v); ok && !ref.IsZero() {
 			return []Ref{ref}
 		}
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() {
-				refs = append(refs, refsIn(v.Field(i))...)
+				refs = append(refs, collectRefs(v.Field(i))...)
 			}
 		}
 	}
 	return refs
 }
 
-// Ownership tells whether a resource is the cluster's own.
+// Ownership says whether a resource belongs to the cluster.
 type Ownership string
 
-// A resource is owned if it carries kubernetes.io/cluster/NAME=owned, and shared if
-// the manifest gives it by id. A shared resource is named by its AWS id, is wanted
-// as found, and is never made, changed or removed.
+// A resource is owned if it has the tag kubernetes.io/cluster/NAME=owned, and shared if the manifest refers to it by ID. A
+// shared resource is named by its AWS ID and accepted as it is. Quorate never creates, changes or deletes it.
 const (
 	Owned  Ownership = "owned"
 	Shared Ownership = "shared"
@@ -63,7 +63,7 @@ const (
 // Tags are AWS tags, key to value.
 type Tags map[string]string
 
-// With returns a copy that has the other tags too; the other's values win.
+// With returns a merged copy of t and other. Values in other take precedence.
 func (t Tags) With(other Tags) Tags {
 	merged := Tags{}
 	maps.Copy(merged, t)
@@ -82,23 +82,22 @@ func (t Tags) Has(wanted Tags) bool {
 	return true
 }
 
-// TagReplaces is the key of the tag on a load balancer that takes the place of a Classic one, until that
-// one is gone. Its value is written by [Replaces.Tag].
+// TagReplaces is set on a network load balancer that is replacing a Classic load balancer, until the Classic one is deleted.
+// Its value comes from [Replaces.Tag].
 const TagReplaces = "quorate.dev/replaces"
 
-// IsSystemTag reports whether kops, Kubernetes or Quorate may act on a tag of that key: all other tags
-// stay where they are.
+// IsSystemTag reports whether a tag key is meaningful to kops, Kubernetes or Quorate. Tags with other keys are left alone.
 func IsSystemTag(key string) bool {
 	domain, _, _ := strings.Cut(key, "/")
-	for _, own := range []string{"k8s.io", "kubernetes.io", "quorate.dev", "aws-node-termination-handler"} {
-		if domain == own || strings.HasSuffix(domain, "."+own) {
+	for _, systemDomain := range []string{"k8s.io", "kubernetes.io", "quorate.dev", "aws-node-termination-handler"} {
+		if domain == systemDomain || strings.HasSuffix(domain, "."+systemDomain) {
 			return true
 		}
 	}
 	return key == TagName || key == TagCluster || key == TagSubnetType
 }
 
-// Tag keys that kops writes, and that this product reads back.
+// Tag keys and key prefixes that kops or AWS writes and Quorate reads.
 const (
 	TagName         = "Name"
 	TagCluster      = "KubernetesCluster"
@@ -116,24 +115,22 @@ const (
 	TagDetachedFrom = "kops.k8s.io/detached-from-asg"
 )
 
-// TagNodePool is on the instances that Karpenter launches, beside the cluster's own tags.
+// TagNodePool is set by Karpenter on the instances that it launches, in addition to the cluster's tags.
 const TagNodePool = "karpenter.sh/nodepool"
 
-// TagReadyAfter is the key of the tag on an instance that says how long after its launch it was first seen to do
-// its part of the work: a [time.Duration] such as 4m12s. Plans learn from it how long a replacement takes.
+// TagReadyAfter is set on an instance to record the time from its launch until it was first seen ready, as a [time.Duration]
+// such as 4m12s. Plans use it to estimate how long a replacement takes.
 const TagReadyAfter = "quorate.dev/ready-after"
 
-// TagRetired marks an etcd volume of a cluster that is being deleted, and the snapshot
-// taken of it since. Both have the same value, the moment at which the volume was seen
-// to be attached to nothing. kops knows no such tag, so a volume that is wanted again
-// loses it before an instance can write to it.
+// TagRetired is set on an etcd volume of a cluster that is being deleted, and on the volume's final snapshot. Both have the
+// same value: the time at which the volume was seen detached. kops does not use this tag, so if the volume is wanted again, the
+// tag is removed before an instance can write to the volume.
 const TagRetired = "quorate.dev/retired"
 
-// OwnershipTag is the key of the tag that says whose a resource is; its value is
-// "owned" or "shared".
+// OwnershipTag returns the key of the cluster's ownership tag, whose value is "owned" or "shared".
 func OwnershipTag(cluster string) string { return tagOwnedPrefix + cluster }
 
-// BaseTags are the three tags that kops puts on almost everything it makes.
+// BaseTags returns the three tags that kops puts on almost every resource that it creates.
 func BaseTags(cluster, name string) Tags {
 	return Tags{TagName: name, TagCluster: cluster, OwnershipTag(cluster): string(Owned)}
 }

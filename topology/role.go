@@ -1,10 +1,10 @@
 package topology
 
-// A Role is what the instances of an instance group are for.
+// A Role is the role of an instance group.
 type Role string
 
-// kops calls the first role "Master" in v1alpha2 manifests and "masters" in AWS names, and writes
-// both the old and the new tag for it.
+// The instance group roles. kops calls the control-plane role "Master" in v1alpha2 manifests and "masters" in AWS names, and
+// writes both the old and the new role tag for it.
 const (
 	ControlPlane Role = "control-plane"
 	APIServer    Role = "apiserver"
@@ -22,10 +22,10 @@ var roleTags = map[Role]Tags{
 	Worker:       {TagRoleNode: "1"},
 }
 
-// RoleTags are the tags that mark an instance's role.
+// RoleTags returns the tags that identify an instance's role.
 func RoleTags(r Role) Tags { return Tags{}.With(roleTags[r]) }
 
-// RoleOf reads the role back from tags; it is empty if they carry none.
+// RoleOf returns the role that the tags identify, or "" if there is none.
 func RoleOf(tags Tags) Role {
 	for _, role := range []Role{ControlPlane, APIServer, Bastion, Worker} {
 		if tags.Has(RoleTags(role)) {
@@ -35,5 +35,5 @@ func RoleOf(tags Tags) Role {
 	return ""
 }
 
-// RunsWorkloads is true for workers, and for instances whose role is unknown.
+// RunsWorkloads reports whether the role is worker or unknown.
 func (r Role) RunsWorkloads() bool { return r != ControlPlane && r != APIServer && r != Bastion }

@@ -6,72 +6,89 @@ import (
 	"time"
 )
 
-// A RollingUpdate is the pace at which the instances of a group are replaced: rollingUpdate of the
-// manifest with kops's defaults filled in, and the annotations for what kops does not ask. It is no fact of AWS, so no resource holds it.
+// A RollingUpdate controls how the instances of a group are replaced. It combines the manifest's rollingUpdate field, with
+// kops's defaults filled in, and Quorate's annotations. These settings do not exist in AWS, so they are not part of any
+// resource.
 type RollingUpdate struct {
-	// MaxSurge is how many instances may run beyond the group's size meanwhile.
+	// MaxSurge is how many instances may run above the group's size during the update.
 	MaxSurge Count `json:"maxSurge,omitzero"`
-	// MaxUnavailable is how many may be missing from it.
+	// MaxUnavailable is how many instances may be unavailable during the update.
 	MaxUnavailable Count `json:"maxUnavailable,omitzero"`
-	// SurgeOnly is drainAndTerminate: false. Instances are detached and nothing more; their owner ends
-	// them.
+	// SurgeOnly corresponds to drainAndTerminate: false. Old instances are only detached, and the user terminates them.
 	SurgeOnly bool `json:"surgeOnly,omitzero"`
-	// Unmanaged lets pods go that no controller would make again elsewhere.
+	// Unmanaged allows a drain to evict pods that no controller would recreate.
 	Unmanaged bool `json:"unmanaged,omitzero"`
 	// CloudOnly lets workers be terminated undrained if there is no access to Kubernetes.
 	CloudOnly bool `json:"cloudOnly,omitzero"`
-	// ForceAfter is how long an instance may be drained before the pods that are left on it are deleted
-	// without asking their budgets, and nothing more is waited for. Zero is never.
+	// ForceAfter is the drain timeout. After it, the remaining pods are deleted regardless of their disruption budgets, and the
+	// drain stops waiting. Zero means no timeout.
 	ForceAfter time.Duration `json:"forceAfter,omitzero"`
-	// RollAt are moments, sorted: once one has come, the instances launched before it are replaced.
+	// RollAt is a sorted list of times. Once a time is reached, the instances launched before it are replaced.
 	RollAt []time.Time `json:"rollAt,omitzero"`
-	// MaxAge is how old an instance may become before it is replaced. Zero is as old as it likes.
+	// MaxAge is the age at which an instance is replaced. Zero means no limit.
 	MaxAge time.Duration `json:"maxAge,omitzero"`
-	// ReadyWithin is how long an instance made anew may take until it does its part of the work; a roll halts
-	// after that. Zero is [DefaultReadyWithin].
+	// ReadyWithin is how long a new instance may take to become ready before the rollout halts. Zero means
+	// [DefaultReadyWithin].
 	ReadyWithin time.Duration `json:"readyWithin,omitzero"`
-	// AllowDowntime lets the instance of the only control-plane node be replaced: the API and etcd are away meanwhile.
+	// AllowDowntime allows replacing the only control-plane node, although the API and etcd are down in the meantime.
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
-	// SnapshotMaxAge is how old a snapshot of etcd may be when a control-plane node goes. Zero is [DefaultSnapshotMaxAge].
+	// SnapshotMaxAge is the maximum age of the etcd snapshot when a control-plane node is taken out of service. Zero means
+	// [DefaultSnapshotMaxAge].
 	SnapshotMaxAge time.Duration `json:"snapshotMaxAge,omitzero"`
-	// ParallelGroups is how many worker groups of the cluster may roll at once. Zero is one.
+	// ParallelGroups is how many worker groups of the cluster may roll at once. Zero means one.
 	ParallelGroups int `json:"parallelGroups,omitzero"`
-	// IgnoreHealth names the workloads, instances, addons and checks of the cluster whose failure stops no rollout.
+	// IgnoreHealth lists the workloads, instances, addons and checks whose failure does not halt a rollout.
 	IgnoreHealth []string `json:"ignoreHealth,omitempty"`
 }
 
 // DefaultReadyWithin is how long kops waits for a cluster to validate (--validation-timeout).
 const DefaultReadyWithin = 15 * time.Minute
 
-// DefaultSnapshotMaxAge is about what the roll of one zone takes, so that each zone has a snapshot of its own.
+// DefaultSnapshotMaxAge is roughly the time it takes to roll one zone, so that each zone gets a fresh snapshot.
 const DefaultSnapshotMaxAge = 30 * time.Minute
 
-// Relaxes reports whether the settings let a roll or a repair of a group of that size do anything that the earlier ones did
-// not. Any other ReadyWithin does: a shorter one ends instances sooner, and a longer one delays a halt.
+// Relaxes reports whether u allows a rollout or repair of a group of the given size to do anything that earlier did not.
 func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
-	sooner := func(is, was time.Duration) bool { return is > 0 && (was == 0 || is < was) }
-	_, missing := u.Pace(size)
-	_, missed := earlier.Pace(size)
-	return u.AllowDowntime && !earlier.AllowDowntime || u.Unmanaged && !earlier.Unmanaged || earlier.SurgeOnly && !u.SurgeOnly ||
-		u.CloudOnly && !earlier.CloudOnly || missing > missed || sooner(u.ForceAfter, earlier.ForceAfter) || sooner(u.MaxAge, earlier.MaxAge) ||
-		u.RecoveryLimit() != earlier.RecoveryLimit() || u.ParallelGroups > max(1, earlier.ParallelGroups) ||
-		slices.ContainsFunc(u.IgnoreHealth, func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }) ||
-		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge) ||
-		slices.ContainsFunc(u.RollAt, func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) })
+	_, unavailable := u.Pace(size)
+	_, earlierUnavailable := earlier.Pace(size)
+	isNewlyIgnored := func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }
+	isNewRollTime := func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) }
+	switch {
+	case u.AllowDowntime && !earlier.AllowDowntime,
+		u.Unmanaged && !earlier.Unmanaged,
+		!u.SurgeOnly && earlier.SurgeOnly,
+		u.CloudOnly && !earlier.CloudOnly,
+		unavailable > earlierUnavailable,
+		isShorterLimit(u.ForceAfter, earlier.ForceAfter),
+		isShorterLimit(u.MaxAge, earlier.MaxAge),
+		u.RecoveryLimit() != earlier.RecoveryLimit(), // a shorter limit terminates instances sooner, a longer one delays a halt
+		u.ParallelGroups > max(1, earlier.ParallelGroups),
+		slices.ContainsFunc(u.IgnoreHealth, isNewlyIgnored),
+		cmp.Or(u.SnapshotMaxAge, DefaultSnapshotMaxAge) > cmp.Or(earlier.SnapshotMaxAge, DefaultSnapshotMaxAge),
+		slices.ContainsFunc(u.RollAt, isNewRollTime):
+		return true
+	}
+	return false
 }
 
-// RecoveryLimit is how long an instance made anew may take to become ready; what happens then is the business of repair.
+// isShorterLimit reports whether limit is shorter than earlier. Zero means no limit.
+func isShorterLimit(limit, earlier time.Duration) bool {
+	return limit > 0 && (earlier == 0 || limit < earlier)
+}
+
+// RecoveryLimit returns ReadyWithin, or [DefaultReadyWithin] if it is not set. Package apply/controlplane/repair decides what
+// happens to an instance that exceeds it.
 func (u RollingUpdate) RecoveryLimit() time.Duration {
 	return cmp.Or(u.ReadyWithin, DefaultReadyWithin)
 }
 
-// Count is a number of instances, or a share of a group's in percent.
+// Count is a number of instances, or a percentage of the group's size.
 type Count struct {
 	N       int  `json:"n,omitzero"`
 	Percent bool `json:"percent,omitzero"`
 }
 
-// Up is the count for a group of that size, rounded up, as kops does for a surge.
+// Up returns the number of instances for a group of the given size. It rounds a percentage up, as kops does for maxSurge.
 func (c Count) Up(size int) int {
 	if !c.Percent {
 		return c.N
@@ -79,8 +96,8 @@ func (c Count) Up(size int) int {
 	return (c.N*size + 99) / 100
 }
 
-// Down is the count for a group of that size, rounded down, as kops does for instances that may be
-// missing.
+// Down returns the number of instances for a group of the given size. It rounds a percentage down, as kops does for
+// maxUnavailable.
 func (c Count) Down(size int) int {
 	if !c.Percent {
 		return c.N
@@ -88,10 +105,11 @@ func (c Count) Down(size int) int {
 	return c.N * size / 100
 }
 
-// Pace is what the settings mean for a group of that size. One of the two is at least 1, for otherwise
-// nothing could move.
+// Pace returns MaxSurge and MaxUnavailable as numbers of instances for a group of the given size. If both are zero, unavailable
+// is 1 so that the update can make progress.
 func (u RollingUpdate) Pace(size int) (surge, unavailable int) {
-	surge, unavailable = u.MaxSurge.Up(size), u.MaxUnavailable.Down(size)
+	surge = u.MaxSurge.Up(size)
+	unavailable = u.MaxUnavailable.Down(size)
 	if surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}

@@ -2,26 +2,25 @@ package topology
 
 import "strings"
 
-// ScalingPolicy lets AWS move the desired capacity of a group between the group's bounds, so that a metric stays near a
-// target. It has no tags. A policy belongs to the cluster if its group does and its name is one of ours, as with
-// [LifecycleHook].
+// ScalingPolicy lets AWS adjust a group's desired capacity, within its minimum and maximum, to keep a metric near a target.
+// Policies have no tags. A policy belongs to the cluster if its group does and its name satisfies [IsScalingName].
 type ScalingPolicy struct {
-	// Name is the policy's own, which is unique within its group.
+	// Name is unique within the group.
 	Name  string `json:"name"`
 	Group Ref    `json:"group"`
-	// Type is [TargetTracking]; a policy that others made under our name may have another one.
+	// Type is [TargetTracking], unless another tool has created a policy of a different type under Quorate's name.
 	Type string `json:"type"`
-	// Metric is one of AWS's predefined ones, such as [AverageCPU].
+	// Metric is a predefined AWS metric, such as [AverageCPU].
 	Metric string `json:"metric"`
-	// Target is what the metric shall be, in its own unit: percent for [AverageCPU].
+	// Target is the target value in the metric's unit, which is percent for [AverageCPU].
 	Target float64 `json:"target"`
-	// ScaleIn lets the policy take instances away, too.
+	// ScaleIn also allows the policy to remove instances.
 	ScaleIn   bool      `json:"scaleIn"`
 	Enabled   bool      `json:"enabled"`
 	Ownership Ownership `json:"ownership"`
 }
 
-// AWS's words for the one sort of policy that is ever wanted.
+// The only policy type and metric that Quorate uses.
 const (
 	TargetTracking = "TargetTrackingScaling"
 	AverageCPU     = "ASGAverageCPUUtilization"
@@ -30,15 +29,15 @@ const (
 // CPUPolicyName is the name of the policy that keeps a group's CPU near a target.
 const CPUPolicyName = scalingPrefix + "cpu-target"
 
-// scalingPrefix begins the names of the policies and scheduled actions that are ours.
+// scalingPrefix is the name prefix of the scaling policies and scheduled actions that Quorate creates.
 const scalingPrefix = "quorate-"
 
-// IsScalingName tells our policies and scheduled actions from those that users and
-// other tools put on our groups.
+// IsScalingName reports whether a scaling policy or scheduled action has one of Quorate's names. Others were added by users or
+// other tools.
 func IsScalingName(name string) bool { return strings.HasPrefix(name, scalingPrefix) }
 
-// TagScaling marks the groups that have policies or scheduled actions of ours: AWS has
-// no call that finds these by anything but their group, and most groups have none.
+// TagScaling is set on the groups that have scaling policies or scheduled actions from Quorate. AWS can only list these per
+// group, so the tag saves the calls for the many groups that have none.
 const TagScaling = "quorate.dev/scaling"
 
 func (p ScalingPolicy) Ref() Ref { return Ref{KindScalingPolicy, p.Group.Name + "/" + p.Name} }

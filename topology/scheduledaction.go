@@ -2,32 +2,30 @@ package topology
 
 import "strings"
 
-// ScheduledAction sets the bounds of a group at certain times, again and again. It belongs to the cluster by the same
-// rule as a [ScalingPolicy].
+// ScheduledAction changes the size of a group on a recurring schedule. It belongs to the cluster by the same rule as a
+// [ScalingPolicy].
 type ScheduledAction struct {
-	// Name follows from the times; see [ScheduledActionName].
+	// Name is derived from the schedule; see [ScheduledActionName].
 	Name  string `json:"name"`
 	Group Ref    `json:"group"`
-	// Recurrence is when, in AWS's five cron fields.
+	// Recurrence is the schedule as a five-field cron expression.
 	Recurrence string `json:"recurrence"`
 	// TimeZone is an IANA name; empty for UTC.
 	TimeZone string `json:"timeZone,omitempty"`
 	Min      int    `json:"min"`
 	Max      int    `json:"max"`
-	// Desired is the capacity to set; [KeepDesired] leaves it to AWS, which moves it
-	// into the bounds.
+	// Desired is the desired capacity to set. With [KeepDesired], AWS only clamps the current capacity to Min and Max.
 	Desired int `json:"desired"`
-	// End is when the action is to be forgotten, as RFC 3339; empty for never.
+	// End is when the schedule expires (RFC 3339), or empty if it never does.
 	End       string    `json:"end,omitempty"`
 	Ownership Ownership `json:"ownership"`
 }
 
-// KeepDesired is no capacity.
+// KeepDesired means that a scheduled action does not set the desired capacity.
 const KeepDesired = -1
 
-// ScheduledActionName is what an action at these times is named. AWS takes no two
-// actions of a group for one time, so the time is what tells them apart: other numbers
-// for the same time are a change, another time is another action.
+// ScheduledActionName returns the name of the action for a schedule and time zone. AWS rejects two actions of a group at the
+// same time, so the schedule identifies the action: new sizes update the action, and a new schedule replaces it.
 func ScheduledActionName(recurrence, zone string) string {
 	name := scalingPrefix + strings.ReplaceAll(recurrence, " ", "_")
 	if zone != "" {

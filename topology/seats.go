@@ -2,37 +2,40 @@ package topology
 
 import "slices"
 
-// SeatsOf says which etcd volumes belong to the instance of which control-plane group. An instance takes volumes of its
-// own zone, one for each etcd cluster. Where a zone has several groups, only the instance that has a volume tells:
-// holder is its group, or zero. A volume without a holder counts for the first group that lacks one.
-func SeatsOf(t Topology, holder func(Volume) Ref) map[Ref][]Volume {
-	seats := map[Ref][]Volume{}
-	var free []Volume
+// SeatsOf assigns the etcd volumes in t to control-plane groups. The instance of each group mounts one volume per etcd cluster
+// from its own zone.
+//
+// A zone can have several groups, so attachments take precedence: attachedGroup returns the group of the instance that a volume
+// is attached to, or zero. An unattached volume goes to the first group in its zone that has no volume of that etcd cluster.
+func SeatsOf(t Topology, attachedGroup func(Volume) Ref) map[Ref][]Volume {
+	byGroup := map[Ref][]Volume{}
+	var unattached []Volume
 	for _, v := range EtcdVolumes(t) {
-		if group := holder(v); !group.IsZero() {
-			seats[group] = append(seats[group], v)
+		if group := attachedGroup(v); !group.IsZero() {
+			byGroup[group] = append(byGroup[group], v)
 		} else {
-			free = append(free, v)
+			unattached = append(unattached, v)
 		}
 	}
 	groups := ControlPlaneGroups(t)
-	for _, v := range free {
+	for _, v := range unattached {
+		isSameEtcdCluster := func(other Volume) bool { return other.EtcdCluster == v.EtcdCluster }
 		i := slices.IndexFunc(groups, func(g AutoScalingGroup) bool {
-			return slices.Contains(g.Zones, v.Zone) && !slices.ContainsFunc(seats[g.Ref()], func(has Volume) bool { return has.EtcdCluster == v.EtcdCluster })
+			return slices.Contains(g.Zones, v.Zone) && !slices.ContainsFunc(byGroup[g.Ref()], isSameEtcdCluster)
 		})
 		if i >= 0 {
-			seats[groups[i].Ref()] = append(seats[groups[i].Ref()], v)
+			byGroup[groups[i].Ref()] = append(byGroup[groups[i].Ref()], v)
 		}
 	}
-	return seats
+	return byGroup
 }
 
-// EtcdVolumes are the volumes of etcd that are in use, or will be.
+// EtcdVolumes returns the etcd volumes in t, except those marked with [TagRetired].
 func EtcdVolumes(t Topology) []Volume {
 	return slices.DeleteFunc(Of[Volume](t), func(v Volume) bool { return v.EtcdCluster == "" || v.Tags[TagRetired] != "" })
 }
 
-// ControlPlaneGroups are the groups of the control plane.
+// ControlPlaneGroups returns the Auto Scaling groups in t that have the control-plane role.
 func ControlPlaneGroups(t Topology) []AutoScalingGroup {
 	return slices.DeleteFunc(Of[AutoScalingGroup](t), func(g AutoScalingGroup) bool { return g.Role != ControlPlane })
 }

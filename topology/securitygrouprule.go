@@ -5,25 +5,24 @@ import (
 	"net/netip"
 )
 
-// A Direction is the way of the traffic that a rule allows.
+// A Direction says whether a rule allows inbound or outbound traffic.
 type Direction string
 
-// The two directions of AWS.
+// The directions of a rule.
 const (
 	Ingress Direction = "ingress"
 	Egress  Direction = "egress"
 )
 
-// SecurityGroupRule allows traffic between a group and one peer. A rule is its
-// tuple: another port is another rule, so narrowing an access list is always a new
-// rule in before the old one goes out.
+// SecurityGroupRule allows traffic between a group and one peer. A rule is identified by its group, direction, protocol, ports
+// and peer. Changing any of them, for example to narrow an access list, adds a new rule before the old one is removed.
 type SecurityGroupRule struct {
 	Group     Ref       `json:"group"`
 	Direction Direction `json:"direction"`
-	// Protocol is AWS's word: "tcp", "udp", "icmp", "icmpv6", a number, or "-1" for all.
+	// Protocol is "tcp", "udp", "icmp", "icmpv6", a protocol number, or "-1" for all.
 	Protocol string `json:"protocol"`
-	// FromPort and ToPort are ports, or the type and code for ICMP; both are -1
-	// where the protocol has neither, and where all are meant.
+	// FromPort and ToPort are the port range, or the type and code for ICMP. Both are -1 to allow all, or if the protocol has
+	// no ports.
 	FromPort int `json:"fromPort"`
 	ToPort   int `json:"toPort"`
 	// Exactly one of CIDR, Peer and PrefixList is set.
@@ -35,16 +34,16 @@ type SecurityGroupRule struct {
 	Ownership Ownership `json:"ownership"`
 }
 
-// Ref is made of the whole tuple, so that it says what the rule allows.
+// Ref names the rule after what it allows, as in GROUP-ingress-tcp-443-from-PEER.
 func (r SecurityGroupRule) Ref() Ref {
-	way := "from"
+	preposition := "from"
 	if r.Direction == Egress {
-		way = "to"
+		preposition = "to"
 	}
-	return Ref{KindSecurityGroupRule, fmt.Sprintf("%s-%s-%s-%s-%s", r.Group.Name, r.Direction, r.ports(), way, r.peer())}
+	return Ref{KindSecurityGroupRule, fmt.Sprintf("%s-%s-%s-%s-%s", r.Group.Name, r.Direction, r.formatPorts(), preposition, r.peerName())}
 }
 
-func (r SecurityGroupRule) ports() string {
+func (r SecurityGroupRule) formatPorts() string {
 	protocol := r.Protocol
 	if protocol == "-1" {
 		protocol = "all"
@@ -58,7 +57,7 @@ func (r SecurityGroupRule) ports() string {
 	return fmt.Sprintf("%s-%dto%d", protocol, r.FromPort, r.ToPort)
 }
 
-func (r SecurityGroupRule) peer() string {
+func (r SecurityGroupRule) peerName() string {
 	switch {
 	case r.CIDR.IsValid():
 		return r.CIDR.String()

@@ -2,55 +2,57 @@ package topology
 
 import "strings"
 
-// StoreFile is a file of the cluster's kops state store that belongs to no single group: the manifests of
-// addons, the completed specification, and what kops reads of a cluster. What instances of one group boot
-// from moves with the group ([AutoScalingGroup.BootFiles]).
+// StoreFile is a cluster-wide file in the kops state store, such as an addon manifest, the completed cluster spec or another
+// file that kops reads. Files for a single group are in [AutoScalingGroup.BootFiles] instead.
 type StoreFile struct {
-	// Path is below the cluster's folder of the store, or a whole URL for what kops keeps elsewhere.
+	// Path is relative to the cluster's folder in the state store, or a full URL for a file that kops stores elsewhere.
 	Path    string `json:"path"`
 	Content string `json:"content"`
 	// Public files must be readable without credentials. A new one gets a public ACL unless its bucket's policy is public.
 	Public bool `json:"public,omitempty"`
-	// Pending is why Content cannot be known yet; empty if it is known.
+	// Pending is the reason why Content cannot be computed yet, or empty.
 	Pending string `json:"pending,omitempty"`
-	// Karpenter replaces its nodes when this file changes, so it is written in the turn of the workers. With are the other
-	// files that Karpenter's nodes are made from; the same step writes them afterwards, in this order.
+	// Karpenter is true if a change to this file makes Karpenter replace its nodes. The file is then written when the rollout
+	// reaches the workers. With lists the other files that Karpenter's nodes depend on. The same step writes them afterwards,
+	// in order.
 	Karpenter bool       `json:"karpenter,omitempty"`
 	With      []BootFile `json:"with,omitempty"`
-	// IPsecAddon is Cilium's addon with [NoIPsecKeys], if what is written depends on these keys.
+	// IPsecAddon is the Cilium addon with [NoIPsecKeys]. It is set if the content to write depends on the IPsec keys.
 	IPsecAddon string    `json:"ipsecAddon,omitempty"`
 	Ownership  Ownership `json:"ownership"`
 }
 
-// Channel is the path of the list of addons. The control plane applies an addon when its hash changes there.
+// Channel is the path of the bootstrap channel, which lists the addons. The control plane applies an addon when its hash in the
+// channel changes.
 const Channel = "addons/bootstrap-channel.yaml"
 
-// KopsVersionFile is the path of the version of kops that wrote the store.
+// KopsVersionFile is the path of the file that records which kops version wrote the state store.
 const KopsVersionFile = "kops-version.txt"
 
-// Files are the file itself, and those that are written with it.
+// Files returns the file itself, followed by the files in With.
 func (f StoreFile) Files() []BootFile { return append([]BootFile{{f.Path, f.Content}}, f.With...) }
 
-// StoreURL is where a path below the folder of a cluster is. A manifest can have pki and secrets elsewhere; the map
-// has their URLs then.
-func StoreURL(base string, elsewhere map[string]string, path string) string {
-	if folder, rest, _ := strings.Cut(path, "/"); elsewhere[folder] != "" {
-		return elsewhere[folder] + "/" + rest
+// StoreURL returns the URL of a path relative to base, the cluster's folder. A manifest can move the pki and secrets folders;
+// overrides maps the names of moved folders to their URLs.
+func StoreURL(base string, overrides map[string]string, path string) string {
+	if folder, rest, _ := strings.Cut(path, "/"); overrides[folder] != "" {
+		return overrides[folder] + "/" + rest
 	}
 	return base + "/" + path
 }
 
-// Beside is the folder that the folder of a cluster is in. Quorate keeps its notes there, in .quorate: kops refuses to
-// delete a cluster whose own folder has a file that it does not know.
+// Beside returns the parent of a cluster's folder. Quorate stores its own documents in .quorate there, because kops refuses to
+// delete a cluster whose folder contains unknown files.
 func Beside(folder string) string {
 	folder = strings.TrimRight(folder, "/")
 	if i := strings.LastIndex(folder, "/"); i > 0 && folder[i-1] != '/' {
 		return folder[:i]
 	}
-	return folder // the top of a bucket
+	return folder // already the root of a bucket
 }
 
-// NoteURL is where a note is, for the folder of a cluster. The keys of a cluster's notes begin with its name.
+// NoteURL returns the URL of one of Quorate's own documents, given the cluster's folder and the document's key. The keys of a
+// cluster's documents start with the cluster name.
 func NoteURL(folder, key string) string { return Beside(folder) + "/.quorate/" + key }
 
 func (f StoreFile) Ref() Ref { return Ref{KindStoreFile, f.Path} }

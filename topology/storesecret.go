@@ -2,29 +2,28 @@ package topology
 
 import "strings"
 
-// StoreSecret is a keyset or a secret of the cluster in its kops state store. It is made once. Its content is never
-// compared.
+// StoreSecret is a keyset or secret in the kops state store. It is created once, and its content is never compared.
 type StoreSecret struct {
-	// Path is below the cluster's folder of the store.
+	// Path is relative to the cluster's folder in the state store.
 	Path      string    `json:"path"`
 	Ownership Ownership `json:"ownership"`
 }
 
-// Keyset is the name of the keyset; empty for a secret of another sort.
+// Keyset returns the name of the keyset, or "" if the secret is not a keyset.
 func (s StoreSecret) Keyset() string {
-	name, is := strings.CutPrefix(s.Path, "pki/private/")
-	if !is {
+	name, isKeyset := strings.CutPrefix(s.Path, "pki/private/")
+	if !isKeyset {
 		return ""
 	}
 	return strings.TrimSuffix(name, "/keyset.yaml")
 }
 
-// EncryptionConfig is the path of the secret by which API servers encrypt what etcd keeps. Operators make it, and may replace it:
-// quorate secret encryptionconfig.
+// EncryptionConfig is the path of the secret that API servers use to encrypt data in etcd. Operators create or replace it with
+// "quorate secret encryptionconfig".
 const EncryptionConfig = "secrets/encryptionconfig"
 
-// Public is the name of the public part of the secret: the certificates of a keyset, or the digest of
-// [EncryptionConfig]. It is empty for others.
+// Public returns the name under which the secret's public part is stored: the certificates of a keyset, or the digest of
+// [EncryptionConfig]. It returns "" for other secrets.
 func (s StoreSecret) Public() string {
 	if s.Path == EncryptionConfig {
 		return "encryptionconfig"
@@ -32,16 +31,16 @@ func (s StoreSecret) Public() string {
 	return s.Keyset()
 }
 
-// olderNames are those of keysets in stores that kops has had for long; it reads either.
-var olderNames = map[string]string{"kubernetes-ca": "ca", "service-account": "master"}
+// legacyKeysetNames maps keyset names to their names in old state stores. kops reads both.
+var legacyKeysetNames = map[string]string{"kubernetes-ca": "ca", "service-account": "master"}
 
-// Places are where a store can have the secret: first its path, then that of an older name.
+// Places returns the paths at which a state store may have the secret: Path, followed by the legacy path if there is one.
 func (s StoreSecret) Places() []string {
-	places := []string{s.Path}
-	if older := olderNames[s.Keyset()]; older != "" {
-		places = append(places, strings.Replace(s.Path, "/"+s.Keyset()+"/", "/"+older+"/", 1))
+	paths := []string{s.Path}
+	if legacy := legacyKeysetNames[s.Keyset()]; legacy != "" {
+		paths = append(paths, strings.Replace(s.Path, "/"+s.Keyset()+"/", "/"+legacy+"/", 1))
 	}
-	return places
+	return paths
 }
 
 func (s StoreSecret) Ref() Ref { return Ref{KindStoreSecret, s.Path} }

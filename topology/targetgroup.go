@@ -1,7 +1,6 @@
 package topology
 
-// TargetGroup is where a listener sends connections. Auto Scaling groups register
-// their instances in it.
+// TargetGroup is the target group of a listener. Auto Scaling groups register their instances with it.
 type TargetGroup struct {
 	// Name is both the AWS name (shortened and hashed by kops's rule) and the Name tag.
 	Name     string `json:"name"`

@@ -10,14 +10,13 @@ import (
 	"slices"
 )
 
-// A Topology is a set of resources that refer only to each other. It does not change once made.
+// A Topology is an immutable set of resources. Each reference in it points to another of its resources, or is [Given].
 type Topology struct {
 	byRef map[Ref]Resource
 	refs  []Ref // sorted by CompareRefs
 }
 
-// New makes a topology. It refuses two resources of one name, and a reference to a
-// resource that is not there; the error names every one of them.
+// New returns a topology of the resources. The error lists every duplicate name and every reference to a missing resource.
 func New(resources ...Resource) (Topology, error) {
 	t := Topology{byRef: make(map[Ref]Resource, len(resources)), refs: make([]Ref, 0, len(resources))}
 	var problems []error
@@ -55,7 +54,7 @@ func (t Topology) All() iter.Seq2[Ref, Resource] {
 	}
 }
 
-// Swap returns a copy that has r in place of the resource old. References are not checked.
+// Swap returns a copy in which r replaces the resource old. It does not validate references.
 func (t Topology) Swap(old Ref, r Resource) Topology {
 	byRef := maps.Clone(t.byRef)
 	delete(byRef, old)
@@ -63,7 +62,7 @@ func (t Topology) Swap(old Ref, r Resource) Topology {
 	return Topology{byRef: byRef, refs: slices.SortedFunc(maps.Keys(byRef), CompareRefs)}
 }
 
-// Len is the number of resources.
+// Len returns the number of resources.
 func (t Topology) Len() int { return len(t.refs) }
 
 // Get finds a resource by its reference.
@@ -72,7 +71,7 @@ func (t Topology) Get(ref Ref) (Resource, bool) {
 	return r, ok
 }
 
-// Of lists the resources of one type, sorted by name.
+// Of returns the resources of type T, sorted by name.
 func Of[T Resource](t Topology) []T {
 	var found []T
 	for _, r := range t.All() {
@@ -83,36 +82,36 @@ func Of[T Resource](t Topology) []T {
 	return found
 }
 
-// Find is [Topology.Get] for one type.
+// Find is like [Topology.Get], but returns false unless the resource has type T.
 func Find[T Resource](t Topology, ref Ref) (T, bool) {
 	typed, ok := t.byRef[ref].(T)
 	return typed, ok
 }
 
-// entry is a resource in JSON.
-type entry[R any] struct {
+// jsonEntry is one element of a topology's JSON array.
+type jsonEntry[R any] struct {
 	Ref      Ref `json:"ref"`
 	Resource R   `json:"resource"`
 }
 
-// MarshalJSON writes the resources by kind, in the order of [Kinds].
+// MarshalJSON encodes the topology as an array of references and resources, sorted by [CompareRefs].
 func (t Topology) MarshalJSON() ([]byte, error) {
-	entries := make([]entry[Resource], 0, t.Len())
+	entries := make([]jsonEntry[Resource], 0, t.Len())
 	for ref, r := range t.All() {
-		entries = append(entries, entry[Resource]{ref, r})
+		entries = append(entries, jsonEntry[Resource]{ref, r})
 	}
 	return json.Marshal(entries)
 }
 
 // UnmarshalJSON reads what [Topology.MarshalJSON] writes.
 func (t *Topology) UnmarshalJSON(text []byte) error {
-	var entries []entry[json.RawMessage]
+	var entries []jsonEntry[json.RawMessage]
 	if err := json.Unmarshal(text, &entries); err != nil {
 		return err
 	}
 	resources := make([]Resource, 0, len(entries))
 	for _, e := range entries {
-		r, err := decode(e.Ref.Kind, e.Resource)
+		r, err := decodeResource(e.Ref.Kind, e.Resource)
 		if err != nil {
 			return fmt.Errorf("read %s: %w", e.Ref, err)
 		}
@@ -123,12 +122,13 @@ func (t *Topology) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-func decode(kind Kind, text []byte) (Resource, error) {
+// decodeResource unmarshals JSON into the resource struct of the given kind.
+func decodeResource(kind Kind, text []byte) (Resource, error) {
 	i := slices.Index(Kinds(), kind)
 	if i < 0 {
 		return nil, errors.New("there is no such kind")
 	}
-	r := reflect.New(reflect.TypeOf(every[i]))
+	r := reflect.New(reflect.TypeOf(allKinds[i]))
 	err := json.Unmarshal(text, r.Interface())
 	return r.Elem().Interface().(Resource), err
 }

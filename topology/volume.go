@@ -2,8 +2,8 @@ package topology
 
 import "strings"
 
-// Volume is the EBS volume of one etcd member. It outlives every instance, and only the end of the
-// cluster deletes it. One that is replaced is kept as a [RetiredVolume].
+// Volume is the EBS volume of one etcd member. It outlives instances, and is only deleted with the cluster. A volume that is
+// replaced is kept as a [RetiredVolume].
 type Volume struct {
 	// Name is "MEMBER.etcd-ETCD.CLUSTER".
 	Name string `json:"name"`
@@ -17,7 +17,7 @@ type Volume struct {
 	// Type is gp2, gp3, io1, io2 or standard.
 	Type    string `json:"type"`
 	SizeGiB int    `json:"sizeGiB"`
-	// IOPS is zero for the types that have none to set (gp2, standard).
+	// IOPS is zero for types without configurable IOPS (gp2, standard).
 	IOPS int `json:"iops,omitempty"`
 	// Throughput is in MiB/s; zero for every type but gp3.
 	Throughput int  `json:"throughput,omitempty"`
@@ -30,31 +30,31 @@ type Volume struct {
 
 func (v Volume) Ref() Ref { return Ref{KindVolume, v.Name} }
 
-// TagBackup is the key of the tag on a snapshot that was taken of an etcd volume before an instance of the
-// control plane was replaced; the value is when it was begun (RFC 3339). Beside it the snapshot has the tags
-// of its volume, which say which member it is of.
+// TagBackup is set on the snapshot of an etcd volume that is taken before a control-plane instance is replaced. Its value is
+// the snapshot's start time (RFC 3339). The snapshot also has the volume's tags, which identify the etcd member.
 const TagBackup = "quorate.dev/backup"
 
 // Tags on a [RetiredVolume].
 const (
-	// TagRetiredFrom has the name that the volume had.
+	// TagRetiredFrom is the volume's former name.
 	TagRetiredFrom = "quorate.dev/retired-from"
-	// TagRetiredReason has a time (RFC 3339) and a sentence.
+	// TagRetiredReason is the time of retirement (RFC 3339), followed by the reason.
 	TagRetiredReason = "quorate.dev/retired-reason"
-	// TagRetiredInstance has the ids of the instances that ran the member and are to be terminated, separated by spaces.
+	// TagRetiredInstance is a space-separated list of the IDs of the instances that ran the member and must be terminated.
 	TagRetiredInstance = "quorate.dev/retired-instance"
 )
 
-// A RetiredVolume was an etcd member's until Quorate removed the tag by which etcd-manager finds it. It is in no topology, and
-// is never deleted.
+// A RetiredVolume is a former etcd member volume from which Quorate has removed the tag that etcd-manager searches for. It is
+// not part of any topology, and is never deleted.
 type RetiredVolume struct {
-	// ID is EC2's, and Name is the [Volume.Name] that it had.
+	// ID is the EBS volume ID, and Name is the former [Volume.Name].
 	ID, Name string
 	// Instance is the value of [TagRetiredInstance]; it may be empty.
 	Instance string
 }
 
-// IsRetiredVolume reports whether the tags are those of a [RetiredVolume]. With etcd-manager's tag, a volume is still in use.
+// IsRetiredVolume reports whether the tags belong to a [RetiredVolume]. A volume that still has etcd-manager's tag is in use,
+// and is not retired.
 func IsRetiredVolume(tags Tags) bool {
 	for key := range tags {
 		if strings.HasPrefix(key, TagEtcdPrefix) {

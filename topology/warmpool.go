@@ -1,32 +1,29 @@
 package topology
 
-// WarmPool keeps instances beside a group that have booted once and wait, so that the
-// group grows faster. Zero is none.
+// WarmPool is a pool of pre-initialized instances that lets a group scale out faster. The zero value means no pool.
 type WarmPool struct {
-	// State is what the instances do while they wait: "Stopped", "Running" or
-	// "Hibernated"; empty means that there is no pool.
+	// State is the state of the pool's instances: "Stopped", "Running" or "Hibernated". It is empty if there is no pool.
 	State string `json:"state"`
-	// MinSize is how many wait at least.
+	// MinSize is the minimum number of instances in the pool.
 	MinSize int `json:"minSize"`
-	// MaxPrepared is how many instances the group and its pool hold together at most;
-	// [GroupMaximum] for as many as the group itself may have.
+	// MaxPrepared is the maximum number of instances in the group and the pool together. [GroupMaximum] means the group's
+	// maximum size.
 	MaxPrepared int `json:"maxPrepared"`
 	// Reuse returns instances to the pool when the group shrinks.
 	Reuse bool `json:"reuse,omitzero"`
-	// Removing is only ever found: AWS is terminating the pool's instances, and then the pool.
+	// Removing is true while AWS terminates the pool's instances and deletes the pool. It is only set in an observed topology.
 	Removing bool `json:"removing,omitzero"`
 }
 
-// The values of kops, which are also AWS's defaults.
+// The warm pool defaults of both kops and AWS.
 const (
 	WarmPoolStopped = "Stopped"
-	// GroupMaximum is how AWS writes that a pool is bounded by its group alone.
+	// GroupMaximum is AWS's value for a pool that is only limited by the maximum size of its group.
 	GroupMaximum = -1
 )
 
-// IsZero reports that there is no pool.
+// IsZero reports whether there is no pool.
 func (p WarmPool) IsZero() bool { return p == WarmPool{} }
 
-// WarmPoolHookName is the name that kops gives to the hook at which every new instance of
-// a group waits until it has prepared itself.
+// WarmPoolHookName is kops's name for the lifecycle hook that pauses each new instance until it has finished initializing.
 const WarmPoolHookName = "kops-warmpool"

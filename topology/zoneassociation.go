@@ -1,12 +1,12 @@
 package topology
 
-// ZoneAssociation lets the instances of a network resolve names in a private zone.
+// ZoneAssociation associates a private hosted zone with a VPC, so that the VPC's instances can resolve its names.
 type ZoneAssociation struct {
 	Zone HostedZone `json:"zone"`
 	VPC  Ref        `json:"vpc"`
-	// Ownership is Shared where the network is: others may resolve names too.
+	// Ownership is Shared if the VPC is shared, because its other users may rely on the association.
 	Ownership Ownership `json:"ownership"`
 }
 
-// Ref names the association by the zone: a cluster has one network.
+// Ref names the association after the zone, because a cluster has only one VPC.
 func (a ZoneAssociation) Ref() Ref { return Ref{KindZoneAssociation, a.Zone.Name} }

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Assess decides how healthy a cluster is. previous is its last report, or zero. It tells since when a finding exists, and
-// a cluster that is starting from one that has failed.
+// Assess computes the health of a cluster. previous is the cluster's last report, or zero. It provides the start times of
+// findings, and distinguishes a cluster that is starting from one that has failed.
 func Assess(o Observation, previous Report) Report {
 	a := &assessment{Observation: o, previous: previous, findings: map[State][]condition.Condition{}}
 	hasDowntime := o.Intent.Downtime.Code != ""
@@ -21,13 +21,13 @@ func Assess(o Observation, previous Report) Report {
 		return a.reportDowntime()
 	}
 	if len(o.ControlPlane) == 0 && slices.ContainsFunc(o.Groups, isControlPlane) {
-		a.add(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(about("etcd")))
-		return a.report()
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(subject("etcd")))
+		return a.buildReport()
 	}
 	if len(o.ControlPlane) == 0 {
 		return a.reportMissingControlPlane()
 	}
-	if a.seesKubernetes() {
+	if a.canReadKubernetes() {
 		a.failures = Validate(o.Cluster)
 	}
 	a.checkEtcd()
@@ -37,14 +37,15 @@ func Assess(o Observation, previous Report) Report {
 	a.checkSystemPods()
 	a.checkGroupSizes()
 	if o.FailingCheck.Code != "" {
-		a.add(Degraded, o.FailingCheck)
+		a.addFinding(Degraded, o.FailingCheck)
 	}
-	if hasDowntime && a.state() != Healthy {
+	if hasDowntime && a.overallState() != Healthy {
 		return a.reportDowntime()
 	}
-	return a.report()
+	return a.buildReport()
 }
 
+// An assessment is the working state of one call to [Assess].
 type assessment struct {
 	Observation
 	previous Report
@@ -54,18 +55,21 @@ type assessment struct {
 	pending  []condition.Condition
 }
 
+// reportDowntime returns the report for a cluster that is down on purpose.
 func (a *assessment) reportDowntime() Report {
 	return Report{State: Down, Expected: true, Starting: true, Findings: []condition.Condition{a.Intent.Downtime}, ObservedAt: a.At}
 }
 
+// reportMissingControlPlane returns the report for a cluster without a control plane, which is expected if the cluster is new.
 func (a *assessment) reportMissingControlPlane() Report {
 	isNew := a.mayBeStarting() && (a.Intent.Changing || len(a.Members()) == 0)
 	missing := a.withSince(condition.Of(condition.ControlPlaneMissing))
 	return Report{State: Down, Expected: isNew, Starting: isNew, Findings: []condition.Condition{missing}, ObservedAt: a.At}
 }
 
-func (a *assessment) report() Report {
-	r := Report{State: a.state(), Pending: a.pending, ObservedAt: a.At, readyInstances: a.listReadyInstances()}
+// buildReport assembles the collected findings into a report. The findings of the overall state come first.
+func (a *assessment) buildReport() Report {
+	r := Report{State: a.overallState(), Pending: a.pending, ObservedAt: a.At, readyInstances: a.listReadyInstances()}
 	r.Findings = a.findings[r.State]
 	for _, state := range States() {
 		if state != r.State {
@@ -77,18 +81,22 @@ func (a *assessment) report() Report {
 			r.Etcd = append(r.Etcd, etcd.Quorum)
 		}
 	}
-	r.hadAccess = a.previous.hadAccess || !a.NoEtcdAccess && !a.NoKubernetesAccess
+	hasAccess := !a.NoEtcdAccess && !a.NoKubernetesAccess
+	r.hadAccess = a.previous.hadAccess || hasAccess
 	r.HasNewNodes = a.hasNewNodes()
 	r.Starting = !r.IsSteady() && a.isStarting()
-	r.Expected = r.State != Healthy && (r.Starting || a.replacesOnlyNode() || a.neverHadAccess(r))
+	if r.State != Healthy {
+		r.Expected = r.Starting || a.isReplacingOnlyNode() || a.neverHadAccess(r)
+	}
 	return r
 }
 
-// state is Degraded only if the cluster is known to work.
-func (a *assessment) state() State {
+// overallState derives the cluster's state from the findings. It only returns Degraded if etcd is known to have quorum.
+func (a *assessment) overallState() State {
 	lacksMajority := slices.ContainsFunc(a.Etcd, func(e EtcdCluster) bool { return e.Margin() < 0 && !e.HasLeader })
-	// An API server answers from its cache for a while after quorum is lost, so it is only the second best witness.
-	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.seesKubernetes()
+	// A responding API server is weaker evidence of quorum than etcd itself, because it serves from its cache for a while after
+	// quorum is lost. It only counts if Quorate has no access to etcd.
+	provenQuorum := !lacksMajority || a.NoEtcdAccess && a.canReadKubernetes()
 	switch {
 	case len(a.findings[Down]) > 0:
 		return Down
@@ -100,38 +108,43 @@ func (a *assessment) state() State {
 	return Healthy
 }
 
+// mayBeStarting reports whether the cluster had no previous report, or was still starting in it.
 func (a *assessment) mayBeStarting() bool { return a.previous.State == "" || a.previous.Starting }
 
-// isStarting ends when the change is verified, or when a control-plane node has had its time.
+// isStarting reports whether the cluster is still starting. That ends when the change is verified, or when a control-plane node
+// exceeds its recovery limit.
 func (a *assessment) isStarting() bool {
 	if !a.Intent.Changing || !a.mayBeStarting() {
 		return false
 	}
 	for _, n := range a.ControlPlane {
-		began := cmp.Or(n.Launched, a.withSince(nodeDown(n, condition.Condition{})).Since)
-		if a.At.Sub(began) >= a.limitOf(n.Group) {
+		start := cmp.Or(n.Launched, a.withSince(nodeDownFinding(n, condition.Condition{})).Since)
+		if a.At.Sub(start) >= a.recoveryLimit(n.Group) {
 			return false
 		}
 	}
 	return true
 }
 
-// replacesOnlyNode reports the downtime that quorate.dev/allow-downtime accepts.
-func (a *assessment) replacesOnlyNode() bool {
+// isReplacingOnlyNode reports whether Quorate is replacing the only control-plane node and is within the time limit. This is
+// the downtime that quorate.dev/allow-downtime accepts.
+func (a *assessment) isReplacingOnlyNode() bool {
 	if len(a.ControlPlane) != 1 {
 		return false
 	}
 	n := a.ControlPlane[0]
 	if !n.Leaving.IsZero() {
-		return a.At.Sub(n.Leaving) < a.limitOf(n.Group)
+		return a.At.Sub(n.Leaving) < a.recoveryLimit(n.Group)
 	}
-	return a.isPlanned(n, a.withSince(nodeDown(n, condition.Condition{})))
+	return a.isPlannedReplacement(n, a.withSince(nodeDownFinding(n, condition.Condition{})))
 }
 
-// neverHadAccess is false for credentials that were withdrawn.
+// neverHadAccess reports whether the only problem is that Quorate was never given credentials. It returns false if credentials
+// used to work and were revoked.
 func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
 
-// hasNewNodes finds the failures that [Validate] skips because their instances were launched after AWS was read.
+// hasNewNodes reports whether a node without a known instance is not ready or has a failing system pod. [Validate] skips such
+// nodes, whose instances were launched after AWS was observed.
 func (a *assessment) hasNewNodes() bool {
 	known := map[string]bool{"": true} // a pod that is not scheduled has no node
 	for _, m := range a.Instances {
@@ -145,41 +158,45 @@ func (a *assessment) hasNewNodes() bool {
 	return slices.ContainsFunc(a.Pods, func(pod kube.Pod) bool { return pod.Critical && pod.Problem != "" && !known[pod.Node] })
 }
 
-func (a *assessment) seesKubernetes() bool { return !a.NoKubernetesAccess && a.KubernetesError == "" }
+func (a *assessment) canReadKubernetes() bool {
+	return !a.NoKubernetesAccess && a.KubernetesError == ""
+}
 
-func (a *assessment) limitOf(group topology.Ref) time.Duration {
+func (a *assessment) recoveryLimit(group topology.Ref) time.Duration {
 	return a.Rolling[group].RecoveryLimit()
 }
 
-// withSince dates a finding from the first report that had it.
+// withSince sets a finding's start time. A finding that was already in the previous report keeps its earlier time.
 func (a *assessment) withSince(c condition.Condition) condition.Condition {
-	return c.Begun(cmp.Or(find(a.previous.Findings, c).Since, find(a.previous.Pending, c).Since, c.Since, a.At))
+	return c.Begun(cmp.Or(findSame(a.previous.Findings, c).Since, findSame(a.previous.Pending, c).Since, c.Since, a.At))
 }
 
-func (a *assessment) add(state State, c condition.Condition) {
+func (a *assessment) addFinding(state State, c condition.Condition) {
 	a.findings[state] = append(a.findings[state], a.withSince(c))
 }
 
+// addPending records a finding that Quorate expects to clear by itself. It does not affect the state.
 func (a *assessment) addPending(c condition.Condition) {
 	a.pending = append(a.pending, a.withSince(c).By(condition.Service))
 }
 
-// about tells findings of the same code apart.
-type about string
+// A subject identifies what a finding is about, to distinguish findings with the same code.
+type subject string
 
-func (s about) String() string { return string(s) }
+func (s subject) String() string { return string(s) }
 
-// HasLostQuorum reports that some etcd cluster is known to have none.
+// HasLostQuorum reports whether any etcd cluster is known to have lost quorum.
 func HasLostQuorum(o Observation) bool {
 	return slices.ContainsFunc(o.Etcd, func(e EtcdCluster) bool { return e.Leaderless || e.hasLostMajority() })
 }
 
+// hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
 func (e EtcdCluster) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
 
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
 		lost := func(why string) {
-			a.add(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why).On(about(etcd.Name)))
+			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why).On(subject(etcd.Name)))
 		}
 		switch {
 		case etcd.hasLostMajority():
@@ -187,20 +204,20 @@ func (a *assessment) checkEtcd() {
 		case etcd.Leaderless:
 			lost("its members have no leader")
 		case etcd.NoSpace:
-			a.add(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).On(about(etcd.Name)))
+			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).On(subject(etcd.Name)))
 		case etcd.Unreachable == "", a.NoEtcdAccess:
-		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasSilentMember): // that node has the finding
-		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API, which has the finding
+		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember): // reported by checkControlPlaneNodes
+		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API; reported by checkKubernetesAPI
 		default:
-			a.add(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).On(about(etcd.Name)))
+			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).On(subject(etcd.Name)))
 		}
 	}
 	if a.NoEtcdAccess {
-		a.add(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(about("etcd")))
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(subject("etcd")))
 	}
 }
 
-func hasSilentMember(n ControlPlaneNode) bool { return n.SilentIn != "" }
+func hasUnresponsiveMember(n ControlPlaneNode) bool { return n.SilentIn != "" }
 
 func (a *assessment) hasWorkingNode() bool {
 	return slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
@@ -209,23 +226,24 @@ func (a *assessment) hasWorkingNode() bool {
 func (a *assessment) checkKubernetesAPI() {
 	switch {
 	case a.NoKubernetesAccess:
-		a.add(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").On(about("Kubernetes")))
-	case a.KubernetesError == "", len(a.findings[Down]) > 0: // an API without etcd is no news
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").On(subject("Kubernetes")))
+	case a.KubernetesError == "", len(a.findings[Down]) > 0: // if etcd is down, an API failure is only a symptom
 	case a.hasWorkingNode():
 		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
 		a.findings[Unknown] = slices.Insert(a.findings[Unknown], 0, a.withSince(unreachable))
 	default:
-		a.add(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0]))
+		a.addFinding(Down, condition.Of(condition.APIDown, "why", a.ControlPlane[0].Faults[0]))
 	}
 }
 
-func nodeDown(n ControlPlaneNode, why any) condition.Condition {
+// nodeDownFinding returns the finding for an unavailable control-plane node.
+func nodeDownFinding(n ControlPlaneNode, why any) condition.Condition {
 	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).On(n.Group)
 }
 
 func (a *assessment) checkControlPlaneNodes() {
 	for _, n := range a.ControlPlane {
-		failed := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
+		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
 		var finding condition.Condition
 		switch {
 		case n.IsNew && !a.Intent.ReplacesControlPlane:
@@ -233,65 +251,69 @@ func (a *assessment) checkControlPlaneNodes() {
 		case n.HasVolumes && HasLostQuorum(a.Observation):
 			continue // without quorum, the last working node fails its checks too
 		case n.Instance == "":
-			finding = nodeDown(n, "it has no running instance")
+			finding = nodeDownFinding(n, "it has no running instance")
 		case len(n.Faults) > 0:
-			finding = nodeDown(n, n.Faults[0])
-		case failed >= 0:
-			finding = nodeDown(n, a.failures[failed].Summary)
+			finding = nodeDownFinding(n, n.Faults[0])
+		case failureIndex >= 0:
+			finding = nodeDownFinding(n, a.failures[failureIndex].Summary)
 		case !n.Leaving.IsZero():
-			finding = nodeDown(n, "it is being taken out of service")
-		case hasSilentMember(n):
-			finding = nodeDown(n, "its member of etcd "+n.SilentIn+" does not answer")
+			finding = nodeDownFinding(n, "it is being taken out of service")
+		case hasUnresponsiveMember(n):
+			finding = nodeDownFinding(n, "its member of etcd "+n.SilentIn+" does not answer")
 		default:
 			continue
 		}
-		if finding = a.withSince(finding); a.isPlanned(n, finding) {
+		finding = a.withSince(finding)
+		if a.isPlannedReplacement(n, finding) {
 			a.addPending(finding)
 		} else {
-			a.add(Degraded, finding)
+			a.addFinding(Degraded, finding)
 		}
 	}
 }
 
-// isPlanned reports that Quorate is replacing a control-plane node, and that the replacement is within its time limit.
-func (a *assessment) isPlanned(n ControlPlaneNode, finding condition.Condition) bool {
-	limit := a.limitOf(n.Group)
-	wasPlanned := find(a.previous.Pending, finding).Code != ""
+// isPlannedReplacement reports whether a control-plane node is unavailable because Quorate is replacing it, and the replacement
+// is within its time limit.
+func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.Condition) bool {
+	limit := a.recoveryLimit(n.Group)
+	wasPlanned := findSame(a.previous.Pending, finding).Code != ""
 	switch {
 	case !n.Leaving.IsZero():
-		return true // a drain has its own limit, and blocks the sync then
-	case find(a.previous.Findings, finding).Code != "" && !a.previous.Expected:
-		return false // it failed before the change began, or has had its time
+		return true // a drain has its own timeout, after which the sync is blocked
+	case findSame(a.previous.Findings, finding).Code != "" && !a.previous.Expected:
+		return false // the node failed before the change began, or has already exceeded its limit
 	case !wasPlanned && !a.Intent.ReplacesControlPlane:
 		return false
 	case n.Instance != "":
 		return a.At.Sub(n.Launched) < limit
 	}
-	return a.At.Sub(finding.Since) < 2*limit // the drain of the instance before it counts, too
+	return a.At.Sub(finding.Since) < 2*limit // includes the time to drain the previous instance
 }
 
-func (a *assessment) isYoung(m topology.Instance) bool {
-	return m.ID != "" && a.At.Sub(m.Launched) < a.limitOf(cmp.Or(m.Group, m.Detached))
+// isRecentlyLaunched reports whether an instance is younger than its group's recovery limit.
+func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
+	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(cmp.Or(m.Group, m.Detached))
 }
 
-// isLeaving reports that Quorate, an autoscaler or a termination handler is removing a worker.
+// isLeaving reports whether Quorate, an autoscaler or a termination handler is removing a worker.
 func (a *assessment) isLeaving(m topology.Instance) bool {
 	node := a.Nodes[m.ID]
 	return !node.Draining.IsZero() || node.Deleting
 }
 
-// isBooting is false for a young instance that has been ready before.
+// isBooting reports whether an instance was launched recently, has never been ready, and was not already reported as failed.
 func (a *assessment) isBooting(m topology.Instance, finding condition.Condition) bool {
 	if a.Nodes[m.ID].WasReady || m.ReadyAfter > 0 || a.previous.readyInstances[m.ID] {
 		return false
 	}
-	return a.isYoung(m) && find(a.previous.Findings, finding).Code == ""
+	return a.isRecentlyLaunched(m) && findSame(a.previous.Findings, finding).Code == ""
 }
 
+// listReadyInstances returns the IDs of the recently launched instances that are ready now or were ready earlier.
 func (a *assessment) listReadyInstances() map[string]bool {
 	ready := map[string]bool{}
 	for _, m := range a.Instances {
-		if a.isYoung(m) && (a.Nodes[m.ID].Ready || a.previous.readyInstances[m.ID]) {
+		if a.isRecentlyLaunched(m) && (a.Nodes[m.ID].Ready || a.previous.readyInstances[m.ID]) {
 			ready[m.ID] = true
 		}
 	}
@@ -310,37 +332,38 @@ func (a *assessment) checkWorkers() {
 		if f.Pod.Name != "" || !isWorker(f.Instance) {
 			continue
 		}
-		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).On(about(f.Instance.ID))
+		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).On(subject(f.Instance.ID))
 		if a.isLeaving(f.Instance) || a.isBooting(f.Instance, finding) {
 			a.addPending(finding)
 			continue
 		}
 		down = append(down, f)
-		a.add(Degraded, finding)
+		a.addFinding(Degraded, finding)
 	}
 	hasReadyWorker := slices.ContainsFunc(a.Members(), func(m topology.Instance) bool { return isWorker(m) && a.Nodes[m.ID].Ready })
-	before := find(a.previous.Findings, condition.Condition{Code: condition.NoWorkerReady})
+	previousOutage := findSame(a.previous.Findings, condition.Condition{Code: condition.NoWorkerReady})
 	switch {
 	case hasReadyWorker:
 	case len(down) > 0:
-		a.add(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
-	case before.Code != "" && slices.ContainsFunc(a.Groups, needsWorkers):
-		a.add(Down, condition.Of(condition.NoWorkerReady, "why", "their successors are not ready yet", "remedy", "kubectl get nodes"))
+		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", down[0].Summary, "remedy", down[0].Remedy))
+	case previousOutage.Code != "" && slices.ContainsFunc(a.Groups, needsWorkers):
+		a.addFinding(Down, condition.Of(condition.NoWorkerReady, "why", "their successors are not ready yet", "remedy", "kubectl get nodes"))
 	}
 }
 
-// checkSystemPods has one finding for each workload.
+// checkSystemPods adds at most one finding for each workload that has failing system pods. A pod that has failed takes
+// precedence over one that is still starting.
 func (a *assessment) checkSystemPods() {
 	for _, f := range a.failures {
 		if f.Pod.Name == "" {
 			continue
 		}
-		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).On(about(f.Pod.Workload))
+		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).On(subject(f.Pod.Workload))
 		switch {
-		case slices.ContainsFunc(a.findings[Degraded], finding.Same):
+		case slices.ContainsFunc(a.findings[Degraded], finding.Same): // the workload is already reported
 		case !a.isPodStarting(f, a.withSince(finding).Since):
 			a.pending = slices.DeleteFunc(a.pending, finding.Same)
-			a.add(Degraded, finding)
+			a.addFinding(Degraded, finding)
 		case !slices.ContainsFunc(a.pending, finding.Same):
 			a.addPending(finding)
 		}
@@ -358,7 +381,8 @@ func describePod(f Failure) string {
 // for --validation-timeout.
 const podStartLimit = topology.DefaultReadyWithin
 
-// isPodStarting reports that a system pod is not ready only because a node has come or gone.
+// isPodStarting reports whether a system pod's failure is expected to be temporary: its node is joining or leaving, or the pod
+// is new and within [podStartLimit].
 func (a *assessment) isPodStarting(f Failure, failingSince time.Time) bool {
 	pod := f.Pod
 	switch {
@@ -366,7 +390,7 @@ func (a *assessment) isPodStarting(f Failure, failingSince time.Time) bool {
 		return true
 	case pod.IsCrashing():
 		return false
-	case pod.PerNode && a.isYoung(f.Instance):
+	case pod.PerNode && a.isRecentlyLaunched(f.Instance):
 		return true
 	case pod.PerNode && pod.Created.IsZero():
 		return false // a static pod that is missing
@@ -384,6 +408,7 @@ func (a *assessment) hasReadyPod(workload string) bool {
 	return false
 }
 
+// checkGroupSizes adds a finding for each group below its minimum size, except for control-plane and bastion groups.
 func (a *assessment) checkGroupSizes() {
 	for _, group := range a.Groups {
 		count := 0
@@ -396,10 +421,10 @@ func (a *assessment) checkGroupSizes() {
 			continue
 		}
 		finding := a.withSince(condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", group.Min).On(group.Ref()))
-		if a.Intent.Changing && a.At.Sub(finding.Since) < a.limitOf(group.Ref()) {
+		if a.Intent.Changing && a.At.Sub(finding.Since) < a.recoveryLimit(group.Ref()) {
 			a.addPending(finding)
 		} else {
-			a.add(Degraded, finding)
+			a.addFinding(Degraded, finding)
 		}
 	}
 }

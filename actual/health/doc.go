@@ -1,5 +1,5 @@
-// Package health is the only definition of a healthy cluster.
+// Package health decides whether a cluster is healthy. No other package defines cluster health.
 //
-// [Assess] is a pure function from an [Observation] of AWS, etcd and Kubernetes to a [Report]. It needs neither Git nor
-// kops nor valid manifests. [Validate] is the part that kops validate cluster checks; rollouts compare it with a baseline.
+// [Assess] is a pure function from an [Observation] of AWS, etcd and Kubernetes to a [Report]. It does not need Git, kops or
+// valid manifests. [Validate] implements the checks of "kops validate cluster"; rollouts compare its result with a baseline.
 package health

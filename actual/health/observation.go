@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Observation is what AWS, etcd and Kubernetes say of a cluster, and what Quorate is doing to it.
+// An Observation is the state of a cluster according to AWS, etcd and Kubernetes, together with what Quorate is doing to it.
 type Observation struct {
 	// Cluster has the time, the instances, the nodes and the pods. Only the system-critical pods are read.
 	Cluster
-	// Groups are the Auto Scaling groups that AWS has.
+	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
 	// Rolling has the time limits of the groups. It may be nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
@@ -19,7 +19,7 @@ type Observation struct {
 	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
 	ControlPlane []ControlPlaneNode
 	Etcd         []EtcdCluster
-	// KubernetesError is why the API did not answer. Nodes and Pods are ignored then.
+	// KubernetesError is the reason why the API did not respond. If it is set, Nodes and Pods are ignored.
 	KubernetesError string
 	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
 	NoKubernetesAccess, NoEtcdAccess bool
@@ -29,13 +29,13 @@ type Observation struct {
 	Intent Intent
 }
 
-// Intent is what Quorate does to a cluster on purpose.
+// Intent describes the changes that Quorate is deliberately making to a cluster.
 type Intent struct {
 	// Downtime is set while the cluster is being stopped, is stopped, or is being restored or deleted.
 	Downtime condition.Condition
 	// Changing is set from the first step of a change until it is verified.
 	Changing bool
-	// ReplacesControlPlane is set while that change may take control-plane nodes out.
+	// ReplacesControlPlane is set while that change may take control-plane nodes out of service.
 	ReplacesControlPlane bool
 }
 
@@ -48,24 +48,25 @@ type ControlPlaneNode struct {
 	Launched time.Time
 	// Leaving is when Quorate began to take it out of service; zero if it did not.
 	Leaving time.Time
-	// Faults are what AWS and etcd know to be wrong with it. A member whose health is unknown is no fault.
+	// Faults are the problems that AWS and etcd report for the node. An etcd member with unknown health is not a fault.
 	Faults []condition.Condition
-	// IsNew says that only the manifests have it: it has no instance, and etcd lists none of its members.
+	// IsNew is true if the node only exists in the manifests: it has no instance, and etcd lists none of its members.
 	IsNew bool
-	// HasVolumes says that its instance has all its etcd volumes attached.
+	// HasVolumes is true if all of the node's etcd volumes are attached to its instance.
 	HasVolumes bool
 	// SilentIn names an etcd cluster that has quorum, and whose member on this node does not answer.
 	SilentIn string
 }
 
-// An EtcdCluster is main, events or cilium.
+// An EtcdCluster is the observed state of one etcd cluster: main, events or cilium.
 type EtcdCluster struct {
 	Quorum
 	// Down counts the voters that are known to be unhealthy.
 	Down int
-	// Unreachable is why the health of some member is unknown; empty if that of all is known.
+	// Unreachable is the reason why a member's health is unknown. It is empty if the health of all members is known.
 	Unreachable string
-	// HasLeader is set if a majority agrees on one. Members that are yet to be added count as down, so that proves more than the counts.
+	// HasLeader is set if a majority agrees on a leader. This is stronger evidence of quorum than the counts, in which members
+	// that have not been added yet count as down.
 	HasLeader bool
 	// Leaderless is set if the members that answer have no leader. NoSpace is etcd's alarm of that name.
 	Leaderless, NoSpace bool

@@ -22,30 +22,32 @@ const (
 	Healthy State = "Healthy"
 )
 
-// States lists them, the worst first.
+// States returns all states, from worst to best.
 func States() []State { return []State{Down, Unknown, Degraded, Healthy} }
 
-// A Report is the health of one cluster at one moment. The zero value has not been observed.
+// A Report is the health of one cluster at one point in time. The zero value means that the cluster has not been observed.
 type Report struct {
 	State State `json:"state"`
-	// Expected means that the state alarms no one. The cluster is being created, stopped, restored or deleted, its only
-	// control-plane node is being replaced, or Quorate was never given credentials for it.
+	// Expected is true if an unhealthy state should not raise an alert. That is the case while the cluster is being created,
+	// stopped, restored or deleted, while its only control-plane node is being replaced, and if Quorate was never given
+	// credentials for it.
 	Expected bool `json:"expected,omitempty"`
-	// Findings are why it is not healthy, the worst first.
+	// Findings are the reasons why the cluster is not healthy, worst first.
 	Findings []condition.Condition `json:"findings,omitempty"`
 	// Pending are the nodes and pods that are starting or being replaced. Each becomes a finding at its time limit.
 	Pending []condition.Condition `json:"pending,omitempty"`
-	// Etcd has the etcd clusters of which something is known, main first.
+	// Etcd has the member counts of the observed etcd clusters, main first.
 	Etcd       []Quorum  `json:"etcd,omitempty"`
 	ObservedAt time.Time `json:"observedAt,omitzero"`
 	// Starting is set from the creation, start or restore of a cluster until it is first healthy.
 	Starting bool `json:"starting,omitempty"`
-	// HasNewNodes is set if a node is failing, or has a failing system pod, whose instance the observation lacks.
+	// HasNewNodes is set if a node whose instance is not in the observation is failing, or has a failing system pod.
 	HasNewNodes bool `json:"-"`
 
 	// hadAccess is set once the cluster has been observed with credentials for both etcd and Kubernetes.
 	hadAccess bool
-	// readyInstances are the young instances that have been ready nodes. Such an instance is not booting.
+	// readyInstances has the IDs of the recently launched instances that have been ready at some point, and so are no longer
+	// booting.
 	readyInstances map[string]bool
 }
 
@@ -57,31 +59,32 @@ type Quorum struct {
 	Majority int    `json:"majority"`
 }
 
-// Margin is how many more members may fail. It is negative if too few are known to be healthy.
+// Margin returns how many more members can fail without losing quorum. It is negative if too few are known to be healthy.
 func (q Quorum) Margin() int { return q.Healthy - q.Majority }
 
-// Unobserved is the report on a cluster of which nothing is known.
+// Unobserved returns a report with the state Unknown and the given reason.
 func Unobserved(why condition.Condition, at time.Time) Report {
 	return Report{State: Unknown, Findings: []condition.Condition{why}, ObservedAt: at}
 }
 
-// NeedsAttention reports that the cluster is not healthy, and that this is not expected.
+// NeedsAttention reports whether the cluster is unexpectedly not healthy.
 func (r Report) NeedsAttention() bool { return r.State != Healthy && !r.Expected }
 
-// IsSteady reports that the cluster is healthy, and that nothing is starting or being replaced.
+// IsSteady reports whether the cluster is healthy and nothing is starting or being replaced.
 func (r Report) IsSteady() bool { return r.State == Healthy && len(r.Pending) == 0 }
 
-// OnlyLacksAccess reports that the only findings are missing credentials.
+// OnlyLacksAccess reports whether there are findings and all of them are about missing credentials.
 func (r Report) OnlyLacksAccess() bool {
 	return len(r.Findings) > 0 && !slices.ContainsFunc(r.Findings, func(c condition.Condition) bool { return c.Code != condition.HealthNoAccess })
 }
 
-// IsAboutAccess reports that a finding is about Quorate's view of the cluster, and not about the cluster.
+// IsAboutAccess reports whether a finding is about Quorate's ability to observe the cluster rather than about the cluster
+// itself.
 func IsAboutAccess(c condition.Condition) bool {
 	return slices.Contains([]condition.Code{condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable}, c.Code)
 }
 
-// Why is the worst finding; zero if there is none.
+// Why returns the worst finding, or zero if there is none.
 func (r Report) Why() condition.Condition {
 	if len(r.Findings) == 0 {
 		return condition.Condition{}
@@ -89,12 +92,12 @@ func (r Report) Why() condition.Condition {
 	return r.Findings[0]
 }
 
-// HasSameState reports that the state and the counts of etcd members are the same.
+// HasSameState reports whether both reports have the same state and etcd member counts.
 func (r Report) HasSameState(other Report) bool {
 	return r.State == other.State && slices.Equal(r.Etcd, other.Etcd)
 }
 
-// HasSameFindings reports that only the wording and the times differ.
+// HasSameFindings reports whether both reports have the same state and findings, ignoring wording and times.
 func (r Report) HasSameFindings(other Report) bool {
 	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.Same)
 }
@@ -107,8 +110,8 @@ func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 	return r
 }
 
-// find returns the same finding or pending item of this report; zero if it has none.
-func find(list []condition.Condition, c condition.Condition) condition.Condition {
+// findSame returns the entry of list that is the same finding as c, or zero if there is none.
+func findSame(list []condition.Condition, c condition.Condition) condition.Condition {
 	if i := slices.IndexFunc(list, c.Same); i >= 0 {
 		return list[i]
 	}

@@ -17,7 +17,7 @@ import (
 type Cluster struct {
 	At        time.Time
 	Instances []topology.Instance
-	// Nodes are by EC2 instance id.
+	// Nodes are keyed by EC2 instance ID.
 	Nodes map[string]kube.Node
 	Pods  []kube.Pod
 }
@@ -26,7 +26,7 @@ type Cluster struct {
 type Failure struct {
 	// Subject names the instance, node or pod. Message says what is wrong with it, and Remedy how to find out more.
 	Subject, Message, Remedy string
-	// Summary says both in one phrase.
+	// Summary combines the subject and the message in one phrase.
 	Summary condition.Long
 	// Instance is zero for a pod that is not scheduled.
 	Instance topology.Instance
@@ -45,19 +45,21 @@ func Validate(c Cluster) []Failure {
 	}
 	ready := c.ReadyNodes()
 	for _, pod := range slices.Concat(c.MissingPods(), c.Pods) {
-		if m, runs := ready[pod.Node]; pod.Critical && pod.Problem != "" && (runs || pod.Node == "") {
+		m, onReadyNode := ready[pod.Node]
+		isFailing := pod.Critical && pod.Problem != ""
+		if isFailing && (onReadyNode || pod.Node == "") {
 			failures = append(failures, PodFailure(pod, m))
 		}
 	}
 	return failures
 }
 
-// Members are the instances that should be nodes.
+// Members returns the instances that should be Kubernetes nodes.
 func (c Cluster) Members() []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.Gone() || m.Warm() })
 }
 
-// ReadyNodes returns their instances by node name.
+// ReadyNodes returns the instances of the ready nodes, keyed by node name.
 func (c Cluster) ReadyNodes() map[string]topology.Instance {
 	ready := map[string]topology.Instance{}
 	for _, m := range c.Members() {
@@ -68,6 +70,7 @@ func (c Cluster) ReadyNodes() map[string]topology.Instance {
 	return ready
 }
 
+// validateNode returns a failure and true if the instance has not joined the cluster or its node is not ready.
 func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
 	node, joined := c.Nodes[m.ID]
 	if !joined {
@@ -85,10 +88,10 @@ func (c Cluster) validateNode(m topology.Instance) (Failure, bool) {
 	}, !node.Ready
 }
 
-// missing is the state of a static pod that a control-plane node does not have.
-const missing = "missing"
+// podStateMissing is the state of a static pod that is absent from a control-plane node.
+const podStateMissing = "missing"
 
-// MissingPods stand for the static pods that control-plane nodes lack.
+// MissingPods returns a placeholder pod for each static pod that is absent from a control-plane node.
 func (c Cluster) MissingPods() []kube.Pod {
 	var pods []kube.Pod
 	for _, m := range c.Members() {
@@ -100,7 +103,7 @@ func (c Cluster) MissingPods() []kube.Pod {
 			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
 				pods = append(pods, kube.Pod{
 					Name: "kube-system/" + component, Node: node, Workload: "kube-system/Pod/" + component, Component: component,
-					PerNode: true, Critical: true, Problem: "is missing", State: missing,
+					PerNode: true, Critical: true, Problem: "is missing", State: podStateMissing,
 				})
 			}
 		}
@@ -112,14 +115,14 @@ func (c Cluster) MissingPods() []kube.Pod {
 func PodFailure(pod kube.Pod, m topology.Instance) Failure {
 	namespace, name, _ := strings.Cut(pod.Name, "/")
 	where := ""
-	if pod.Node != "" && !strings.HasSuffix(name, pod.Node) { // the name of a static pod says it
+	if pod.Node != "" && !strings.HasSuffix(name, pod.Node) { // a static pod's name already ends in the node name
 		where = " on " + pod.Node
 	}
 	f := Failure{
 		Subject: pod.Name, Message: "it " + pod.Problem, Remedy: "kubectl -n " + namespace + " describe pod " + name, Instance: m, Pod: pod,
 		Summary: condition.Long{Whole: "pod " + pod.Name + where + " " + pod.Problem, Short: name + ": " + pod.State + where},
 	}
-	if pod.State == missing {
+	if pod.State == podStateMissing {
 		f.Subject = pod.Node
 		f.Message = "the control-plane node has no pod of " + pod.Component
 		f.Remedy = "read the kubelet's log on instance " + m.ID

@@ -1,10 +1,9 @@
-// Package history answers one question: who changed this AWS resource lately?
+// Package history finds out from CloudTrail who recently changed an AWS resource.
 //
-// Start with [History.Changes]. It asks CloudTrail's event history, which every account has without a trail of its own:
-// the management events of the last 90 days, some minutes late. AWS takes two requests a second for the whole account
-// and region, and answers 50 events to each
-// (https://docs.aws.amazon.com/awscloudtrail/latest/APIReference/API_LookupEvents.html). So callers must ask seldom,
-// and must do without an answer.
+// Start with [History.Changes]. It queries CloudTrail's event history, which needs no trail and has the management events of
+// the last 90 days, with a delay of a few minutes. AWS allows two requests per second for each account and region, and returns
+// up to 50 events per request (https://docs.aws.amazon.com/awscloudtrail/latest/APIReference/API_LookupEvents.html). Callers
+// must therefore query rarely, and must tolerate errors.
 package history
 
 import (
@@ -22,64 +21,64 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// CallerReader tells whose credentials these are.
+// CallerReader is the part of the STS client that identifies the current credentials.
 type CallerReader interface {
 	GetCallerIdentity(context.Context, *sts.GetCallerIdentityInput, ...func(*sts.Options)) (*sts.GetCallerIdentityOutput, error)
 }
 
-// A History is that of one account and region. One goroutine uses it at a time.
+// A History queries the event history of one account and region. It is not safe for concurrent use.
 type History struct {
 	events cloudtrail.LookupEventsAPIClient
 	caller CallerReader
-	self   string
+	self   string // the caller's ARN without the session name; set by the first call to Changes
 }
 
-// FromClients takes the SDK's clients.
+// FromClients returns a History that uses the CloudTrail and STS clients in c.
 func FromClients(c awsapi.Clients) *History { return &History{events: c.CloudTrail, caller: c.STS} }
 
-// A Change is a call that changed something.
+// A Change is a successful API call that modified a resource.
 type Change struct {
 	// Call is the operation, such as AuthorizeSecurityGroupIngress.
 	Call string
-	// By is who made it: "user/alice", "assumed-role/Admin/alice", "root", or a service such as
-	// autoscaling.amazonaws.com. Only printable characters are in it, and no more than 128.
+	// By is the caller: "user/alice", "assumed-role/Admin/alice", "root", or a service such as autoscaling.amazonaws.com. It
+	// has at most 128 characters, all of them printable ASCII.
 	By string
 	At time.Time
 }
 
-// page is how many events are asked for: all that one request gives.
-const page = 50
+// maxEvents is the most events that one LookupEvents request can return.
+const maxEvents = 50
 
-// Changes are the calls that changed the resource with the id, name or ARN since a moment, the newest first; not
-// those that AWS refused, nor those of the asking role itself. It makes one request, and once in the life of a
-// History another one.
+// Changes returns the calls that modified a resource since the given time, newest first. id is the resource's ID, name or ARN.
+// Failed calls and calls by the caller's own role are omitted. It makes one CloudTrail request, plus one STS request the first
+// time.
 func (h *History) Changes(ctx context.Context, id string, since time.Time) ([]Change, error) {
 	if h.self == "" {
-		who, err := h.caller.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
+		identity, err := h.caller.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
 			return nil, fmt.Errorf("ask AWS who we are: %w", err)
 		}
-		h.self = role(aws.ToString(who.Arn))
+		h.self = trimSessionName(aws.ToString(identity.Arn))
 	}
 	out, err := h.events.LookupEvents(ctx, &cloudtrail.LookupEventsInput{
 		LookupAttributes: []trailtypes.LookupAttribute{{AttributeKey: trailtypes.LookupAttributeKeyResourceName, AttributeValue: &id}},
-		StartTime:        &since, MaxResults: aws.Int32(page),
+		StartTime:        &since, MaxResults: aws.Int32(maxEvents),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find who changed %s: %w", id, err)
 	}
 	var changes []Change
 	for _, e := range out.Events {
-		if c, ok := h.change(e); ok {
+		if c, ok := h.parseChange(e); ok {
 			changes = append(changes, c)
 		}
 	}
 	return changes, nil
 }
 
-// record is what is read of an event's own text
+// eventRecord has the fields that are used from the JSON of a CloudTrail event
 // (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/cloudtrail-event-reference-user-identity.html).
-type record struct {
+type eventRecord struct {
 	ErrorCode    string `json:"errorCode"`
 	UserIdentity struct {
 		Type      string `json:"type"`
@@ -88,32 +87,34 @@ type record struct {
 	} `json:"userIdentity"`
 }
 
-func (h *History) change(e trailtypes.Event) (Change, bool) {
-	var r record
+// parseChange converts an event to a Change. It returns false for events that are malformed, failed, read-only, made by the
+// caller's own role, or without an identity.
+func (h *History) parseChange(e trailtypes.Event) (Change, bool) {
+	var r eventRecord
 	if err := json.Unmarshal([]byte(aws.ToString(e.CloudTrailEvent)), &r); err != nil || r.ErrorCode != "" || aws.ToString(e.ReadOnly) == "true" {
 		return Change{}, false
 	}
-	who := r.UserIdentity
+	identity := r.UserIdentity
 	by := aws.ToString(e.Username)
 	switch {
-	case who.ARN != "" && role(who.ARN) == h.self:
+	case identity.ARN != "" && trimSessionName(identity.ARN) == h.self:
 		return Change{}, false
-	case who.Type == "AWSService" || who.ARN == "" && who.InvokedBy != "":
-		by = who.InvokedBy
-	case who.ARN != "":
-		by = resource(who.ARN)
+	case identity.Type == "AWSService", identity.ARN == "" && identity.InvokedBy != "":
+		by = identity.InvokedBy
+	case identity.ARN != "":
+		by = arnResource(identity.ARN)
 	}
-	return Change{Call: plain(aws.ToString(e.EventName)), By: plain(by), At: aws.ToTime(e.EventTime)}, by != ""
+	return Change{Call: sanitizeName(aws.ToString(e.EventName)), By: sanitizeName(by), At: aws.ToTime(e.EventTime)}, by != ""
 }
 
-// resource is the last part of an ARN: user/alice of arn:aws:iam::123456789012:user/alice.
-func resource(arn string) string {
+// arnResource returns the resource part of an ARN, such as user/alice for arn:aws:iam::123456789012:user/alice.
+func arnResource(arn string) string {
 	parts := strings.SplitN(arn, ":", 6)
 	return parts[len(parts)-1]
 }
 
-// role is an identity without the name of its session, which differs from start to start.
-func role(arn string) string {
+// trimSessionName removes the session name from an assumed-role ARN, because that name changes with every restart.
+func trimSessionName(arn string) string {
 	if before, session, found := strings.Cut(arn, ":assumed-role/"); found {
 		name, _, _ := strings.Cut(session, "/")
 		return before + ":assumed-role/" + name
@@ -121,8 +122,8 @@ func role(arn string) string {
 	return arn
 }
 
-// plain keeps a name that a caller chose from being anything but a short text.
-func plain(s string) string {
+// sanitizeName limits an untrusted name to 128 printable ASCII characters.
+func sanitizeName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
 			return -1

@@ -16,44 +16,49 @@ type Account struct {
 	region  string
 	connect func(ctx context.Context, region string) (awsapi.Clients, error)
 
-	// lock guards directory. It is a channel because it is locked during requests, and a caller must be able to give up.
+	// lock guards directory. It is a channel rather than a mutex, so that a caller can stop waiting while the holder makes AWS
+	// requests.
 	lock      chan struct{}
-	directory directory
+	directory balancerDirectory
 }
 
-// New makes no call. connect returns read-only clients, also for the other regions that state stores are in.
+// New returns an Account without calling AWS. connect must return read-only clients for any region, because state stores can be
+// in other regions.
 func New(region string, connect func(ctx context.Context, region string) (awsapi.Clients, error)) *Account {
 	return &Account{region: region, connect: connect, lock: make(chan struct{}, 1)}
 }
 
-// A Baseline is what one reconcile read from AWS. It takes a few kilobytes, and never changes.
+// A Baseline records what one reconcile read from AWS. It is immutable and takes a few kilobytes.
 type Baseline struct {
 	queries []*query
-	reads   []read
+	reads   []repeatableRead
 }
 
-// Compare lists the account, and returns what has changed for each baseline that is out of date, such as "subnets". A list that
-// cannot be read counts as changed for the baselines that depend on it, and is in the error.
+// Compare lists the account's resources and returns the baselines that are out of date, each with the name of a list that
+// changed, such as "subnets". If a list cannot be read, the baselines that depend on it count as changed and the error includes
+// the failure.
 func (a *Account) Compare(ctx context.Context, baselines []*Baseline) (map[*Baseline]string, error) {
-	return a.compare(ctx, baselines, false)
+	return a.compareLists(ctx, baselines, false)
 }
 
-// CompareRotating is [Account.Compare] for the lists that cost too much for every check: kops's files, DNS records and the
-// tags of load balancers.
+// CompareRotating is like [Account.Compare], but for the lists that are too expensive to read in every check: kops's files,
+// hosted zones, DNS records and load balancer tags.
 func (a *Account) CompareRotating(ctx context.Context, baselines []*Baseline) (map[*Baseline]string, error) {
-	return a.compare(ctx, baselines, true)
+	return a.compareLists(ctx, baselines, true)
 }
 
-func (a *Account) compare(ctx context.Context, baselines []*Baseline, rotating bool) (map[*Baseline]string, error) {
+// compareLists reads either the rotating or the regular lists, each of them once for all baselines.
+func (a *Account) compareLists(ctx context.Context, baselines []*Baseline, rotating bool) (map[*Baseline]string, error) {
 	type listKey struct {
-		list  *list
-		scope scope
+		list  *resourceList
+		scope listScope
 	}
 	byList := map[listKey][]*query{}
 	owners := map[*query]*Baseline{}
 	for _, b := range baselines {
 		for _, q := range b.queries {
-			if key := (listKey{q.list, q.scope}); q.list.rotates == rotating {
+			if q.list.rotates == rotating {
+				key := listKey{q.list, q.scope}
 				byList[key] = append(byList[key], q)
 				owners[q] = b
 			}
@@ -65,7 +70,7 @@ func (a *Account) compare(ctx context.Context, baselines []*Baseline, rotating b
 		if err != nil {
 			return byList[key], err
 		}
-		return findStale(ctx, source{a, clients, key.scope, byList[key]})
+		return findStale(ctx, listRequest{a, clients, key.scope, byList[key]})
 	})
 	changed := map[*Baseline]string{}
 	for _, q := range slices.Concat(stale...) {
@@ -74,8 +79,8 @@ func (a *Account) compare(ctx context.Context, baselines []*Baseline, rotating b
 	return changed, err
 }
 
-// findStale returns all queries if the list cannot be read.
-func findStale(ctx context.Context, s source) ([]*query, error) {
+// findStale returns the queries whose results have changed. If the list cannot be read, it returns all queries and the error.
+func findStale(ctx context.Context, s listRequest) ([]*query, error) {
 	sums, err := sumQueries(ctx, s)
 	if err != nil {
 		return s.queries, fmt.Errorf("list %s: %w", s.queries[0].list.name, err)
@@ -83,22 +88,24 @@ func findStale(ctx context.Context, s source) ([]*query, error) {
 	return slices.DeleteFunc(slices.Clone(s.queries), func(q *query) bool { return sums[q] == q.sum }), nil
 }
 
-// A Rotation repeats the reads that no list answers. It sends a read that several clusters share, such as that of an image, once.
+// A Rotation repeats the reads that no account-wide list covers. A read that several clusters share, such as describing an
+// image, is sent only once.
 type Rotation struct {
 	account *Account
 	hashes  sync.Map // of uint64, by readKey
 }
 
-// NewRotation is for one check of the account.
+// NewRotation returns a Rotation for a single check of the account. It caches responses, so each check needs a new one.
 func (a *Account) NewRotation() *Rotation { return &Rotation{account: a} }
 
-// Reread returns the operation whose response has changed or failed, such as "DescribeListeners"; empty if there is none.
+// Reread repeats the reads of a baseline, and returns the first operation that failed or whose response changed, such as
+// "DescribeListeners". It returns "" if nothing changed, and the error text if it cannot connect.
 func (r *Rotation) Reread(ctx context.Context, b *Baseline) string {
 	clients, err := r.account.connect(ctx, r.account.region)
 	if err != nil {
 		return err.Error()
 	}
-	for _, read := range b.reads { // one at a time: nothing waits for this, and it leaves the rate limits to rollouts
+	for _, read := range b.reads { // sequential: this is not urgent, and rollouts need the rate limits more
 		hash, known := r.hashes.Load(read.key)
 		if !known {
 			hash = hashResponse(read.send(ctx, clients))

@@ -14,23 +14,25 @@ import (
 )
 
 const (
-	// ownersMaxAge is how long the tags of a known load balancer are trusted. directoryMaxAge is the same for the list of them.
+	// ownersMaxAge is how long the owner of a known load balancer is cached. directoryMaxAge is how long the list of load
+	// balancers is cached.
 	ownersMaxAge, directoryMaxAge = time.Hour, time.Minute
 	// maxTagARNs is ELB's limit for one DescribeTags call.
 	maxTagARNs = 20
-	// tagService is on what Kubernetes makes for a Service, which has the cluster's tags too.
+	// tagService is set on the load balancers that Kubernetes creates for Services. These have the cluster's tags too.
 	tagService = "kubernetes.io/service-name"
 )
 
-// A directory says which load balancers and target groups belong to which cluster. ELB cannot search by tag.
-type directory struct {
-	listed, tagsRead time.Time
-	// owners has every ARN of the account, with its cluster or an empty name.
+// A balancerDirectory caches which cluster each load balancer and target group belongs to, because ELB cannot filter by tag.
+type balancerDirectory struct {
+	listedAt, tagsReadAt time.Time
+	// owners maps every ARN in the account to its cluster name, or to "" if it has no cluster.
 	owners map[string]string
 }
 
-// balancers has load balancers and target groups by their arn, and just their ARNs by their owner.
-var balancers = &list{name: "load balancers", read: func(ctx context.Context, s source, found func(item)) error {
+// balancers lists two items for each load balancer and target group: its description with an "arn" attribute, and its ARN with
+// an "owner" attribute.
+var balancers = &resourceList{name: "load balancers", read: func(ctx context.Context, s listRequest, found func(item)) error {
 	a := s.account
 	if err := a.lockDirectory(ctx); err != nil {
 		return err
@@ -57,16 +59,17 @@ func targetGroupItems(out *elb.DescribeTargetGroupsOutput) []item {
 	return itemsOf(out.TargetGroups, func(g *elbtypes.TargetGroup) []attribute { return []attribute{newAttribute("arn", g.TargetGroupArn)} })
 }
 
-// refresh lists the account, and reads the tags of what is new.
-func (d *directory) refresh(ctx context.Context, c awsapi.Clients, found func(item)) error {
+// refresh lists all load balancers and target groups, calls found for each, and reads the tags of those whose owner is not
+// cached.
+func (d *balancerDirectory) refresh(ctx context.Context, c awsapi.Clients, found func(item)) error {
 	now := time.Now()
 	owners := map[string]string{}
 	unknown := []string{}
-	if now.Sub(d.tagsRead) >= ownersMaxAge {
+	if now.Sub(d.tagsReadAt) >= ownersMaxAge {
 		d.owners = nil
-		d.tagsRead = now
+		d.tagsReadAt = now
 	}
-	note := func(it item) {
+	visit := func(it item) {
 		found(it)
 		arn := it.attributes[0].value
 		if owner, known := d.owners[arn]; known {
@@ -75,33 +78,40 @@ func (d *directory) refresh(ctx context.Context, c awsapi.Clients, found func(it
 			unknown = append(unknown, arn)
 		}
 	}
-	err := readPages(ctx, elb.NewDescribeLoadBalancersPaginator(c.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400}), balancerItems, note)
-	if err == nil {
-		err = readPages(ctx, elb.NewDescribeTargetGroupsPaginator(c.ELB, &elb.DescribeTargetGroupsInput{PageSize: page400}), targetGroupItems, note)
+	balancerPages := elb.NewDescribeLoadBalancersPaginator(c.ELB, &elb.DescribeLoadBalancersInput{PageSize: page400})
+	if err := readPages(ctx, balancerPages, balancerItems, visit); err != nil {
+		return err
 	}
-	if err == nil {
-		err = readTags(ctx, c, unknown, func(it item) {
-			described := it.value.(*elbtypes.TagDescription)
-			tags := map[string]string{}
-			for _, t := range described.Tags {
-				tags[aws.ToString(t.Key)] = aws.ToString(t.Value)
-			}
-			owner := tags[topology.TagCluster]
-			if tags[tagService] != "" {
-				owner = ""
-			}
-			owners[aws.ToString(described.ResourceArn)] = owner
-		})
+	targetGroupPages := elb.NewDescribeTargetGroupsPaginator(c.ELB, &elb.DescribeTargetGroupsInput{PageSize: page400})
+	if err := readPages(ctx, targetGroupPages, targetGroupItems, visit); err != nil {
+		return err
 	}
-	if err == nil {
-		d.owners = owners
-		d.listed = now
+	err := readTags(ctx, c, unknown, func(it item) {
+		described := it.value.(*elbtypes.TagDescription)
+		owners[aws.ToString(described.ResourceArn)] = owningCluster(described.Tags)
+	})
+	if err != nil {
+		return err
 	}
-	return err
+	d.owners = owners
+	d.listedAt = now
+	return nil
 }
 
-// balancerTags has the tags of the load balancers and target groups that the queries name.
-var balancerTags = &list{name: "tags of load balancers", rotates: true, read: func(ctx context.Context, s source, found func(item)) error {
+// owningCluster returns the cluster name in the tags, or "" if there is none or Kubernetes created the resource for a Service.
+func owningCluster(elbTags []elbtypes.Tag) string {
+	tags := map[string]string{}
+	for _, t := range elbTags {
+		tags[aws.ToString(t.Key)] = aws.ToString(t.Value)
+	}
+	if tags[tagService] != "" {
+		return ""
+	}
+	return tags[topology.TagCluster]
+}
+
+// balancerTags lists the tags of the load balancers and target groups that the queries ask for.
+var balancerTags = &resourceList{name: "tags of load balancers", rotates: true, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	var arns []string
 	for _, q := range s.queries {
 		arns = append(arns, q.filters[0].values...)
@@ -114,13 +124,14 @@ func tagItems(out *elb.DescribeTagsOutput) []item {
 	return itemsOf(out.TagDescriptions, func(d *elbtypes.TagDescription) []attribute { return []attribute{newAttribute("arn", d.ResourceArn)} })
 }
 
-// readTags leaves out what was deleted since it was listed, which fails a whole call.
+// readTags calls found with the tags of each ARN, skipping resources that were deleted after they were listed. One deleted
+// resource fails its whole batch, so such a batch is split in half and retried.
 func readTags(ctx context.Context, c awsapi.Clients, arns []string, found func(item)) error {
 	for batches := slices.Collect(slices.Chunk(arns, maxTagARNs)); len(batches) > 0; batches = batches[1:] {
 		batch := batches[0]
 		out, err := c.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: batch})
 		if !awsapi.NotFound(err) {
-			if err := readWhole(out, err, tagItems, found); err != nil {
+			if err := readUnpaged(out, err, tagItems, found); err != nil {
 				return err
 			}
 		} else if half := len(batch) / 2; half > 0 {
@@ -130,7 +141,7 @@ func readTags(ctx context.Context, c awsapi.Clients, arns []string, found func(i
 	return nil
 }
 
-// findBalancers returns the ARNs of a cluster's load balancers and target groups, as they were up to a minute ago.
+// findBalancers returns the sorted ARNs of a cluster's load balancers and target groups. The result can be up to a minute old.
 func (a *Account) findBalancers(ctx context.Context, cluster string) (arns []string, err error) {
 	clients, err := a.connect(ctx, a.region)
 	if err != nil {
@@ -140,7 +151,7 @@ func (a *Account) findBalancers(ctx context.Context, cluster string) (arns []str
 		return nil, err
 	}
 	defer func() { <-a.lock }()
-	if time.Since(a.directory.listed) >= directoryMaxAge {
+	if time.Since(a.directory.listedAt) >= directoryMaxAge {
 		if err := a.directory.refresh(ctx, clients, func(item) {}); err != nil {
 			return nil, err
 		}

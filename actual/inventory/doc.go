@@ -1,9 +1,10 @@
-// Package inventory answers: which clusters of an account have changed in AWS since they were last reconciled?
+// Package inventory detects which clusters of an account have changed in AWS since they were last reconciled.
 //
-// A [Recorder] notes what AWS answered to each read of a reconcile. Its [Baseline] has the questions, and a hash of each answer.
-// [Account.Compare] lists the resources of the whole account once, and answers the questions of all baselines from those lists.
-// What AWS cannot list for an account, [Rotation.Reread] asks for again.
+// A [Recorder] records the AWS reads of a reconcile. The resulting [Baseline] has the requests and a hash of each response.
+// [Account.Compare] lists the resources of the whole account once, and evaluates the requests of all baselines against those
+// lists. [Rotation.Reread] repeats the requests that have no account-wide list.
 //
-// The inventory only says that something has changed. No plan is made from it, and no resource is kept in memory. Every doubt
-// counts as a change: an error, a read that reads.go does not know, a list that differs from the cluster's own.
+// The inventory only detects that something has changed. It is never used for planning, and keeps no resources in memory.
+// Anything uncertain counts as a change: an error, a read that reads.go does not handle, or an account-wide list that disagrees
+// with the cluster's own read.
 package inventory

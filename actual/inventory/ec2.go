@@ -16,14 +16,21 @@ import (
 )
 
 // Page sizes, each the largest that AWS allows for the calls that use it.
-var page100, page200, page300, page400, page1000 = aws.Int32(100), aws.Int32(200), aws.Int32(300), aws.Int32(400), aws.Int32(1000)
+var (
+	page100  = aws.Int32(100)
+	page200  = aws.Int32(200)
+	page300  = aws.Int32(300)
+	page400  = aws.Int32(400)
+	page1000 = aws.Int32(1000)
+)
 
-// clusterTag is the filter by which a cluster's resources are found.
+// clusterTag is the name of the filter that selects a cluster's resources.
 const clusterTag = "tag:" + topology.TagCluster
 
-// ofClusters narrows the large lists. A query that asks for other resources than those of a cluster must find them by id.
-var ofClusters = []types.Filter{awsapi.Filter("tag-key", topology.TagCluster)}
+// hasClusterTag limits the large lists to resources with a cluster tag. A query for any other resource must select it by ID.
+var hasClusterTag = []types.Filter{awsapi.Filter("tag-key", topology.TagCluster)}
 
+// withTags appends an attribute named tag:KEY for each tag.
 func withTags(tags []types.Tag, attributes ...attribute) []attribute {
 	for _, t := range tags {
 		attributes = append(attributes, attribute{"tag:" + aws.ToString(t.Key), aws.ToString(t.Value)})
@@ -33,7 +40,7 @@ func withTags(tags []types.Tag, attributes ...attribute) []attribute {
 
 func newAttribute(name string, value *string) attribute { return attribute{name, aws.ToString(value)} }
 
-var vpcs = &list{name: "VPCs", attributes: []string{"vpc-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var vpcs = &resourceList{name: "VPCs", attributes: []string{"vpc-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeVpcsPaginator(s.clients.EC2, &ec2.DescribeVpcsInput{MaxResults: page1000}), vpcItems, found)
 }}
 
@@ -41,7 +48,7 @@ func vpcItems(out *ec2.DescribeVpcsOutput) []item {
 	return itemsOf(out.Vpcs, func(v *types.Vpc) []attribute { return withTags(v.Tags, newAttribute("vpc-id", v.VpcId)) })
 }
 
-var dhcpOptions = &list{name: "DHCP options", read: func(ctx context.Context, s source, found func(item)) error {
+var dhcpOptions = &resourceList{name: "DHCP options", read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeDhcpOptionsPaginator(s.clients.EC2, &ec2.DescribeDhcpOptionsInput{MaxResults: page1000}), dhcpItems, found)
 }}
 
@@ -49,7 +56,7 @@ func dhcpItems(out *ec2.DescribeDhcpOptionsOutput) []item {
 	return itemsOf(out.DhcpOptions, func(d *types.DhcpOptions) []attribute { return withTags(d.Tags) })
 }
 
-var gateways = &list{name: "internet gateways", attributes: []string{"attachment.vpc-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var gateways = &resourceList{name: "internet gateways", attributes: []string{"attachment.vpc-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeInternetGatewaysPaginator(s.clients.EC2, &ec2.DescribeInternetGatewaysInput{MaxResults: page1000}), gatewayItems, found)
 }}
 
@@ -62,7 +69,7 @@ func gatewayItems(out *ec2.DescribeInternetGatewaysOutput) []item {
 	})
 }
 
-var subnets = &list{name: "subnets", attributes: []string{"subnet-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var subnets = &resourceList{name: "subnets", attributes: []string{"subnet-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeSubnetsPaginator(s.clients.EC2, &ec2.DescribeSubnetsInput{MaxResults: page1000}), subnetItems, found)
 }}
 
@@ -70,9 +77,9 @@ func subnetItems(out *ec2.DescribeSubnetsOutput) []item {
 	return itemsOf(out.Subnets, func(s *types.Subnet) []attribute { return withTags(s.Tags, newAttribute("subnet-id", s.SubnetId)) })
 }
 
-var addresses = &list{name: "elastic IPs", attributes: []string{"public-ip", "allocation-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var addresses = &resourceList{name: "elastic IPs", attributes: []string{"public-ip", "allocation-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	out, err := s.clients.EC2.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{})
-	return readWhole(out, err, addressItems, found)
+	return readUnpaged(out, err, addressItems, found)
 }}
 
 func addressItems(out *ec2.DescribeAddressesOutput) []item {
@@ -81,7 +88,7 @@ func addressItems(out *ec2.DescribeAddressesOutput) []item {
 	})
 }
 
-var natGateways = &list{name: "NAT gateways", attributes: []string{"nat-gateway-id", "state"}, read: func(ctx context.Context, s source, found func(item)) error {
+var natGateways = &resourceList{name: "NAT gateways", attributes: []string{"nat-gateway-id", "state"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeNatGatewaysPaginator(s.clients.EC2, &ec2.DescribeNatGatewaysInput{MaxResults: page1000}), natItems, found)
 }}
 
@@ -91,19 +98,20 @@ func natItems(out *ec2.DescribeNatGatewaysOutput) []item {
 	})
 }
 
-var routeTables = &list{name: "route tables", read: func(ctx context.Context, s source, found func(item)) error {
-	return readPages(ctx, ec2.NewDescribeRouteTablesPaginator(s.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: ofClusters, MaxResults: page100}), routeTableItems, found)
+var routeTables = &resourceList{name: "route tables", read: func(ctx context.Context, s listRequest, found func(item)) error {
+	return readPages(ctx, ec2.NewDescribeRouteTablesPaginator(s.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: hasClusterTag, MaxResults: page100}), routeTableItems, found)
 }}
 
 func routeTableItems(out *ec2.DescribeRouteTablesOutput) []item {
 	return itemsOf(out.RouteTables, func(t *types.RouteTable) []attribute { return withTags(t.Tags) })
 }
 
-var securityGroups = &list{name: "security groups", attributes: []string{"group-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var securityGroups = &resourceList{name: "security groups", attributes: []string{"group-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeSecurityGroupsPaginator(s.clients.EC2, &ec2.DescribeSecurityGroupsInput{MaxResults: page1000}), securityGroupItems, found)
 }}
 
-// securityGroupItems leaves out the rules: they have a list of their own, and AWS groups them here in more than one way.
+// securityGroupItems omits the rules, because they have their own list and AWS does not group them consistently in this
+// response.
 func securityGroupItems(out *ec2.DescribeSecurityGroupsOutput) []item {
 	return itemsOf(slices.Clone(out.SecurityGroups), func(g *types.SecurityGroup) []attribute {
 		g.IpPermissions = nil
@@ -112,7 +120,7 @@ func securityGroupItems(out *ec2.DescribeSecurityGroupsOutput) []item {
 	})
 }
 
-var securityGroupRules = &list{name: "security group rules", attributes: []string{"group-id"}, read: func(ctx context.Context, s source, found func(item)) error {
+var securityGroupRules = &resourceList{name: "security group rules", attributes: []string{"group-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	return readPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(s.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{MaxResults: page1000}), ruleItems, found)
 }}
 
@@ -122,33 +130,33 @@ func ruleItems(out *ec2.DescribeSecurityGroupRulesOutput) []item {
 	})
 }
 
-var keyPairs = &list{name: "key pairs", attributes: []string{"key-name"}, read: func(ctx context.Context, s source, found func(item)) error {
+var keyPairs = &resourceList{name: "key pairs", attributes: []string{"key-name"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	out, err := s.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{IncludePublicKey: aws.Bool(true)})
-	return readWhole(out, err, keyPairItems, found)
+	return readUnpaged(out, err, keyPairItems, found)
 }}
 
 func keyPairItems(out *ec2.DescribeKeyPairsOutput) []item {
 	return itemsOf(out.KeyPairs, func(k *types.KeyPairInfo) []attribute { return withTags(k.Tags, newAttribute("key-name", k.KeyName)) })
 }
 
-var volumes = &list{name: "volumes", attributes: []string{"volume-id"}, read: func(ctx context.Context, s source, found func(item)) error {
-	return readPages(ctx, ec2.NewDescribeVolumesPaginator(s.clients.EC2, &ec2.DescribeVolumesInput{Filters: ofClusters, MaxResults: page1000}), volumeItems, found)
+var volumes = &resourceList{name: "volumes", attributes: []string{"volume-id"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
+	return readPages(ctx, ec2.NewDescribeVolumesPaginator(s.clients.EC2, &ec2.DescribeVolumesInput{Filters: hasClusterTag, MaxResults: page1000}), volumeItems, found)
 }}
 
 func volumeItems(out *ec2.DescribeVolumesOutput) []item {
 	return itemsOf(out.Volumes, func(v *types.Volume) []attribute { return withTags(v.Tags, newAttribute("volume-id", v.VolumeId)) })
 }
 
-var launchTemplates = &list{name: "launch templates", read: func(ctx context.Context, s source, found func(item)) error {
-	return readPages(ctx, ec2.NewDescribeLaunchTemplatesPaginator(s.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: ofClusters, MaxResults: page200}), templateItems, found)
+var launchTemplates = &resourceList{name: "launch templates", read: func(ctx context.Context, s listRequest, found func(item)) error {
+	return readPages(ctx, ec2.NewDescribeLaunchTemplatesPaginator(s.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: hasClusterTag, MaxResults: page200}), templateItems, found)
 }}
 
 func templateItems(out *ec2.DescribeLaunchTemplatesOutput) []item {
 	return itemsOf(out.LaunchTemplates, func(t *types.LaunchTemplate) []attribute { return withTags(t.Tags) })
 }
 
-var instances = &list{name: "instances", attributes: []string{"instance-state-name"}, read: func(ctx context.Context, s source, found func(item)) error {
-	return readPages(ctx, ec2.NewDescribeInstancesPaginator(s.clients.EC2, &ec2.DescribeInstancesInput{Filters: ofClusters, MaxResults: page1000}), instanceItems, found)
+var instances = &resourceList{name: "instances", attributes: []string{"instance-state-name"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
+	return readPages(ctx, ec2.NewDescribeInstancesPaginator(s.clients.EC2, &ec2.DescribeInstancesInput{Filters: hasClusterTag, MaxResults: page1000}), instanceItems, found)
 }}
 
 func instanceItems(out *ec2.DescribeInstancesOutput) (all []item) {
@@ -160,10 +168,11 @@ func instanceItems(out *ec2.DescribeInstancesOutput) (all []item) {
 	return all
 }
 
-// balancerInterfaceType is that of the network interfaces whose addresses a cluster without DNS boots from.
+// balancerInterfaceType is the interface type of network load balancers. Instances of a cluster without DNS reach the API
+// through the addresses of these interfaces.
 const balancerInterfaceType = "network_load_balancer"
 
-var balancerInterfaces = &list{name: "network interfaces", attributes: []string{"vpc-id", "interface-type"}, read: func(ctx context.Context, s source, found func(item)) error {
+var balancerInterfaces = &resourceList{name: "network interfaces", attributes: []string{"vpc-id", "interface-type"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	in := &ec2.DescribeNetworkInterfacesInput{Filters: []types.Filter{awsapi.Filter("interface-type", balancerInterfaceType)}, MaxResults: page1000}
 	return readPages(ctx, ec2.NewDescribeNetworkInterfacesPaginator(s.clients.EC2, in), interfaceItems, found)
 }}
@@ -174,7 +183,7 @@ func interfaceItems(out *ec2.DescribeNetworkInterfacesOutput) []item {
 	})
 }
 
-var groups = &list{name: "Auto Scaling groups", attributes: []string{"name"}, read: func(ctx context.Context, s source, found func(item)) error {
+var groups = &resourceList{name: "Auto Scaling groups", attributes: []string{"name"}, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	in := &autoscaling.DescribeAutoScalingGroupsInput{Filters: []asgtypes.Filter{{Name: aws.String("tag-key"), Values: []string{topology.TagCluster}}}, MaxRecords: page100}
 	return readPages(ctx, autoscaling.NewDescribeAutoScalingGroupsPaginator(s.clients.AutoScaling, in), groupItems, found)
 }}
@@ -189,8 +198,8 @@ func groupItems(out *autoscaling.DescribeAutoScalingGroupsOutput) []item {
 	})
 }
 
-// readWhole is [readPages] for a call without pages.
-func readWhole[Output any](out *Output, err error, items func(*Output) []item, found func(item)) error {
+// readUnpaged is like [readPages] for a single response. It returns err if the call that produced out failed.
+func readUnpaged[Output any](out *Output, err error, items func(*Output) []item, found func(item)) error {
 	if err != nil {
 		return err
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// roles has an item for each part of a role that IAM has a call for. The attribute says which: role, inline, document or attached.
-var roles = &list{name: "IAM roles", read: func(ctx context.Context, s source, found func(item)) error {
+// roles lists an item for each part of a role that IAM has a separate call for. The name of the item's attribute identifies the
+// part: role, name, inline, document or attached.
+var roles = &resourceList{name: "IAM roles", read: func(ctx context.Context, s listRequest, found func(item)) error {
 	in := &iam.GetAccountAuthorizationDetailsInput{Filter: []iamtypes.EntityType{iamtypes.EntityTypeRole}, MaxItems: page1000}
 	return readPages(ctx, iam.NewGetAccountAuthorizationDetailsPaginator(s.clients.IAM, in), roleDetailItems, found)
 }}
@@ -45,7 +46,7 @@ func roleItem(r iamtypes.Role) item {
 		ARN, Boundary *string
 		Trust         string
 		Tags          []iamtypes.Tag
-	}{r.Arn, boundary, unescape(r.AssumeRolePolicyDocument), r.Tags}, []attribute{newAttribute("role", r.RoleName)}}
+	}{r.Arn, boundary, unescapePolicy(r.AssumeRolePolicyDocument), r.Tags}, []attribute{newAttribute("role", r.RoleName)}}
 }
 
 func roleNameItem(name *string) item { return item{name, []attribute{newAttribute("name", name)}} }
@@ -55,20 +56,20 @@ func roleEntry(part string, role *string, value string) item {
 }
 
 func policyItem(role, name, document *string) item {
-	return item{unescape(document), []attribute{{"document", aws.ToString(role) + "/" + aws.ToString(name)}}}
+	return item{unescapePolicy(document), []attribute{{"document", aws.ToString(role) + "/" + aws.ToString(name)}}}
 }
 
-// unescape decodes a policy, in case two calls encode it differently.
-func unescape(document *string) string {
+// unescapePolicy URL-decodes a policy document, because two IAM calls may encode it differently.
+func unescapePolicy(document *string) string {
 	if text, err := url.PathUnescape(aws.ToString(document)); err == nil {
 		return text
 	}
 	return aws.ToString(document)
 }
 
-var oidcProviders = &list{name: "OIDC providers", read: func(ctx context.Context, s source, found func(item)) error {
+var oidcProviders = &resourceList{name: "OIDC providers", read: func(ctx context.Context, s listRequest, found func(item)) error {
 	out, err := s.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
-	return readWhole(out, err, providerItems, found)
+	return readUnpaged(out, err, providerItems, found)
 }}
 
 func providerItems(out *iam.ListOpenIDConnectProvidersOutput) []item {
@@ -77,10 +78,10 @@ func providerItems(out *iam.ListOpenIDConnectProvidersOutput) []item {
 	})
 }
 
-var eventRules = &list{name: "event rules", read: func(ctx context.Context, s source, found func(item)) error {
+var eventRules = &resourceList{name: "event rules", read: func(ctx context.Context, s listRequest, found func(item)) error {
 	for in := (&eventbridge.ListRulesInput{Limit: page100}); ; {
 		out, err := s.clients.EventBridge.ListRules(ctx, in)
-		if err := readWhole(out, err, eventRuleItems, found); err != nil || out.NextToken == nil {
+		if err := readUnpaged(out, err, eventRuleItems, found); err != nil || out.NextToken == nil {
 			return err
 		}
 		in.NextToken = out.NextToken
@@ -91,11 +92,12 @@ func eventRuleItems(out *eventbridge.ListRulesOutput) []item {
 	return itemsOf(out.Rules, func(r *ebtypes.Rule) []attribute { return []attribute{newAttribute("name", r.Name)} })
 }
 
-// Route 53 allows five requests a second for an account, and each cluster may have its own zone, so its lists rotate.
-var hostedZones = &list{name: "hosted zones", rotates: true, read: func(ctx context.Context, s source, found func(item)) error {
+// hostedZones and records are rotating lists, because Route 53 allows only five requests per second for an account and each
+// cluster may have its own zone.
+var hostedZones = &resourceList{name: "hosted zones", rotates: true, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	for in := (&route53.ListHostedZonesByNameInput{MaxItems: page100}); ; {
 		out, err := s.clients.Route53.ListHostedZonesByName(ctx, in)
-		if err := readWhole(out, err, zoneItems, found); err != nil || !out.IsTruncated {
+		if err := readUnpaged(out, err, zoneItems, found); err != nil || !out.IsTruncated {
 			return err
 		}
 		in.DNSName = out.NextDNSName
@@ -107,20 +109,23 @@ func zoneItems(out *route53.ListHostedZonesByNameOutput) []item {
 	return itemsOf(out.HostedZones, func(z *dnstypes.HostedZone) []attribute { return []attribute{{"name", dnsName(z.Name)}} })
 }
 
-// listZoneNames returns the name that a page starts at, and those in its range that enclose the cluster's. That includes names
-// without a zone: a new zone with a longer name takes over the cluster's records.
+// listZoneNames returns the zone names on one page that matter to a cluster: the name at which the page starts, and the
+// cluster's domain and parent domains within the page's range. Names that have no zone are included, because a new zone with a
+// longer name would take over the cluster's records.
 func listZoneNames(cluster string, in *route53.ListHostedZonesByNameInput, out *route53.ListHostedZonesByNameOutput) []string {
 	names := []string{dnsName(in.DNSName)}
+	isLastPage := out == nil || !out.IsTruncated
 	for name := cluster; name != ""; _, name, _ = strings.Cut(name, ".") {
 		order := awsapi.DNSOrder(name)
-		if order > awsapi.DNSOrder(names[0]) && (out == nil || !out.IsTruncated || order < awsapi.DNSOrder(dnsName(out.NextDNSName))) {
+		isAfterStart := order > awsapi.DNSOrder(names[0])
+		if isAfterStart && (isLastPage || order < awsapi.DNSOrder(dnsName(out.NextDNSName))) {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-var records = &list{name: "DNS records", rotates: true, read: func(ctx context.Context, s source, found func(item)) error {
+var records = &resourceList{name: "DNS records", rotates: true, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	in := &route53.ListResourceRecordSetsInput{HostedZoneId: &s.scope.id, MaxItems: page300}
 	return readPages(ctx, route53.NewListResourceRecordSetsPaginator(s.clients.Route53, in), recordItems, found)
 }}

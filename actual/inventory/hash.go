@@ -8,10 +8,11 @@ import (
 	"time"
 )
 
-// seed is random, so that no one can craft a change that keeps a hash.
+// seed is random, so that an attacker cannot craft a change that leaves a hash the same.
 var seed = maphash.MakeSeed()
 
-// volatileFields change by themselves, and no plan depends on them.
+// volatileFields lists, by SDK type name, the fields that are not hashed because they change on their own and no plan depends
+// on them. The empty name applies to all types.
 var volatileFields = map[string][]string{
 	"":            {"ResultMetadata"},
 	"Subnet":      {"AvailableIpAddressCount"},
@@ -22,12 +23,13 @@ var volatileFields = map[string][]string{
 	"MetricAlarm": {"StateValue", "StateReason", "StateReasonData", "StateUpdatedTimestamp", "StateTransitionedTimestamp"},
 }
 
-// hashOf hashes a value of the SDK. AWS returns lists, such as tags, in any order, so their order does not count.
+// hashOf hashes an SDK value. It ignores the order of lists, because AWS returns lists such as tags in any order.
 func hashOf(value any) uint64 { return hashValue(reflect.ValueOf(value), false) }
 
 func hashPair(a, b uint64) uint64 { return maphash.Comparable(seed, [2]uint64{a, b}) }
 
-// hashValue is zero for a nil pointer and for an empty list or map.
+// hashValue hashes v recursively. If ordered is true and v is a slice, the order of its elements counts. A nil pointer and an
+// empty slice or map hash to zero.
 func hashValue(v reflect.Value, ordered bool) (sum uint64) {
 	switch v.Kind() {
 	case reflect.Invalid:
@@ -59,7 +61,7 @@ func hashStruct(v reflect.Value) (sum uint64) {
 	if v.Type() == reflect.TypeFor[time.Time]() {
 		return maphash.Comparable(seed, v.Interface().(time.Time).UnixNano())
 	}
-	for _, f := range fieldsOf(v.Type()) {
+	for _, f := range hashedFields(v.Type()) {
 		if h := hashValue(v.Field(f.index), f.ordered); h != 0 {
 			sum += hashPair(uint64(f.index), h)
 		}
@@ -67,21 +69,23 @@ func hashStruct(v reflect.Value) (sum uint64) {
 	return sum
 }
 
-type field struct {
+type hashedField struct {
 	index   int
 	ordered bool
 }
 
+// fieldsByType caches the results of [hashedFields] by reflect.Type.
 var fieldsByType sync.Map
 
-func fieldsOf(t reflect.Type) (fields []field) {
+// hashedFields returns the exported fields of a struct type that are not volatile.
+func hashedFields(t reflect.Type) (fields []hashedField) {
 	if known, found := fieldsByType.Load(t); found {
-		return known.([]field)
+		return known.([]hashedField)
 	}
 	ignored := slices.Concat(volatileFields[""], volatileFields[t.Name()])
 	for f := range t.Fields() {
 		if f.IsExported() && !slices.Contains(ignored, f.Name) {
-			fields = append(fields, field{f.Index[0], f.Name == "Overrides"}) // the order of instance types is their priority
+			fields = append(fields, hashedField{f.Index[0], f.Name == "Overrides"}) // the order of instance types is their priority
 		}
 	}
 	fieldsByType.Store(t, fields)

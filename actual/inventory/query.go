@@ -9,28 +9,28 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// A list is one kind of resource that AWS returns for a whole account.
-type list struct {
-	// name is for the log.
+// A resourceList lists one kind of resource for a whole account.
+type resourceList struct {
+	// name describes the list in log messages.
 	name string
-	// rotates is set if it is compared only by [Account.CompareRotating].
+	// rotates is set if only [Account.CompareRotating] reads the list.
 	rotates bool
-	// attributes are those of its items, besides their tags.
+	// attributes are the names of the EC2 filters that the list supports in addition to tags.
 	attributes []string
 	// read calls found for each item that any of the queries may match.
-	read func(ctx context.Context, s source, found func(item)) error
+	read func(ctx context.Context, s listRequest, found func(item)) error
 }
 
-// A source is what a list is read from.
-type source struct {
+// A listRequest has what is needed to read one list in one scope, and the queries to evaluate against it.
+type listRequest struct {
 	account *Account
 	clients awsapi.Clients
-	scope   scope
+	scope   listScope
 	queries []*query
 }
 
-// A scope is the hosted zone or the bucket of a query, with the bucket's region.
-type scope struct{ id, region string }
+// A listScope is the hosted zone or S3 bucket that a query reads. region is only set for a bucket.
+type listScope struct{ id, region string }
 
 // An item is one resource.
 type item struct {
@@ -39,15 +39,17 @@ type item struct {
 	attributes []attribute
 }
 
+// An attribute is a property of an item that filters can match.
 type attribute struct{ name, value string }
 
 // A filter matches the items that have its attribute with one of its values, as EC2's filters do. Tags are attributes called tag:KEY.
 type filter struct {
 	name   string
 	values []string
-	// match replaces equality. It gets the attribute, and one of the values.
+	// match, if set, is used instead of equality to compare the attribute's value with each of the filter's values.
 	match func(have, want string) bool
-	// affix is for the index: the length of the value if match tests for it as a prefix, and negative for a suffix.
+	// affix lets [queryIndex] index prefix and suffix filters. It is the length of the prefix, or the negated length of the
+	// suffix, and zero for other filters.
 	affix int
 }
 
@@ -64,17 +66,20 @@ func endsWith(name, suffix string) filter {
 func (f filter) matches(it item) bool {
 	return slices.ContainsFunc(it.attributes, func(a attribute) bool {
 		return a.name == f.name && slices.ContainsFunc(f.values, func(want string) bool {
-			return f.match == nil && a.value == want || f.match != nil && f.match(a.value, want)
+			if f.match == nil {
+				return a.value == want
+			}
+			return f.match(a.value, want)
 		})
 	})
 }
 
-// A query is a read of a reconcile, expressed on a list.
+// A query is one read of a reconcile, expressed as filters on an account-wide list.
 type query struct {
-	list    *list
-	scope   scope
+	list    *resourceList
+	scope   listScope
 	filters []filter
-	// sum adds up the hashes of the items that AWS returned.
+	// sum is the sum of the hashes of the items that AWS returned to the reconcile.
 	sum uint64
 }
 
@@ -82,7 +87,7 @@ func (q *query) matches(it item) bool {
 	return !slices.ContainsFunc(q.filters, func(f filter) bool { return !f.matches(it) })
 }
 
-// key is the same for two reads of the same thing, and for the pages of one.
+// key identifies the query. Repeated reads of the same resources, and all pages of one read, have the same key.
 func (q *query) key() string {
 	parts := []string{q.list.name, q.scope.id}
 	for _, f := range q.filters {
@@ -93,7 +98,7 @@ func (q *query) key() string {
 
 // A queryIndex finds the queries that may match an item. Without it, a check would take quadratic time.
 type queryIndex struct {
-	// byAffix has each query under the values of one filter, by the filter's affix.
+	// byAffix indexes each query by the values of its first indexable filter, grouped by that filter's affix.
 	byAffix map[int]map[attribute][]*query
 	// others have no filter that tests for equality, a prefix or a suffix.
 	others []*query
@@ -119,6 +124,7 @@ func indexQueries(queries []*query) queryIndex {
 	return index
 }
 
+// findCandidates returns the queries whose indexed filter matches the item, and all queries that are not indexed.
 func (index queryIndex) findCandidates(it item) []*query {
 	candidates := slices.Clip(index.others)
 	for affix, queries := range index.byAffix {
@@ -134,8 +140,8 @@ func (index queryIndex) findCandidates(it item) []*query {
 	return candidates
 }
 
-// sumQueries reads a list once, and returns what each query's sum is now.
-func sumQueries(ctx context.Context, s source) (_ map[*query]uint64, err error) {
+// sumQueries reads a list once, and returns the current sum of item hashes for each query.
+func sumQueries(ctx context.Context, s listRequest) (_ map[*query]uint64, err error) {
 	defer condition.Recover(&err)
 	index := indexQueries(s.queries)
 	sums := map[*query]uint64{}
@@ -153,7 +159,7 @@ func sumQueries(ctx context.Context, s source) (_ map[*query]uint64, err error) 
 	return sums, err
 }
 
-// readPages keeps only one page in memory.
+// readPages calls found for each item of each page. It keeps only one page in memory.
 func readPages[Page, Option any](ctx context.Context, pages awsapi.Pager[Page, Option], items func(*Page) []item, found func(item)) error {
 	for pages.HasMorePages() {
 		page, err := pages.NextPage(ctx)

@@ -24,15 +24,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A response is a read as a query, with the items that AWS returned.
+// A response is a read that has been converted to a query, together with the items that AWS returned.
 type response struct {
 	*query
 	items []item
-	// partial is set if only part of the items are the cluster's, and the query selects those.
+	// partial is set if AWS returned more than the cluster's items, so the query's filters must be applied to them.
 	partial bool
 }
 
-// convertRead returns a response without a query if no list answers the read.
+// convertRead converts a read to a query on an account-wide list. The result's query is nil if no list covers the read.
 func convertRead(r awsapi.Read, cluster string) response {
 	for _, try := range []func(awsapi.Read, string) response{convertEC2Read, convertIAMRead, convertOtherRead} {
 		if found := try(r, cluster); found.query != nil {
@@ -42,20 +42,25 @@ func convertRead(r awsapi.Read, cluster string) response {
 	return response{}
 }
 
-// returned is nil after an error, which the recorder accepts only for a resource that does not exist.
-func returned[Output any](r awsapi.Read, items func(*Output) []item) []item {
-	if out, is := r.Output.(*Output); is && r.Err == nil {
+// outputItems returns the items in a read's output, or nil if the read failed. The recorder only accepts a failed read if the
+// error is "not found".
+func outputItems[Output any](r awsapi.Read, items func(*Output) []item) []item {
+	if out, ok := r.Output.(*Output); ok && r.Err == nil {
 		return items(out)
 	}
 	return nil
 }
 
-// newFilteredResponse returns the zero value if the list does not know one of the filters, or if a filter has a wildcard.
-func newFilteredResponse(l *list, items []item, filters []ec2types.Filter, ids ...filter) response {
+// newFilteredResponse converts a read with EC2-style filters and optional ID filters. It returns the zero value if the list
+// cannot reproduce the read: a filter is unsupported or has a wildcard, there is no filter, or the first filter is on a tag
+// other than the cluster tag.
+func newFilteredResponse(l *resourceList, items []item, filters []ec2types.Filter, ids ...filter) response {
 	q := &query{list: l, filters: slices.DeleteFunc(ids, func(f filter) bool { return len(f.values) == 0 })}
 	for _, f := range filters {
 		name := aws.ToString(f.Name)
-		if !strings.HasPrefix(name, "tag:") && !slices.Contains(l.attributes, name) || strings.ContainsAny(strings.Join(f.Values, ""), "*?") {
+		isSupported := strings.HasPrefix(name, "tag:") || slices.Contains(l.attributes, name)
+		hasWildcard := strings.ContainsAny(strings.Join(f.Values, ""), "*?")
+		if !isSupported || hasWildcard {
 			return response{}
 		}
 		q.filters = append(q.filters, equals(name, slices.Clone(f.Values)...))
@@ -69,33 +74,33 @@ func newFilteredResponse(l *list, items []item, filters []ec2types.Filter, ids .
 func convertEC2Read(r awsapi.Read, cluster string) response {
 	switch in := r.Input.(type) {
 	case *ec2.DescribeVpcsInput:
-		return newFilteredResponse(vpcs, returned(r, vpcItems), in.Filters, equals("vpc-id", in.VpcIds...))
+		return newFilteredResponse(vpcs, outputItems(r, vpcItems), in.Filters, equals("vpc-id", in.VpcIds...))
 	case *ec2.DescribeDhcpOptionsInput:
-		return newFilteredResponse(dhcpOptions, returned(r, dhcpItems), in.Filters)
+		return newFilteredResponse(dhcpOptions, outputItems(r, dhcpItems), in.Filters)
 	case *ec2.DescribeInternetGatewaysInput:
-		return newFilteredResponse(gateways, returned(r, gatewayItems), in.Filters)
+		return newFilteredResponse(gateways, outputItems(r, gatewayItems), in.Filters)
 	case *ec2.DescribeSubnetsInput:
-		return newFilteredResponse(subnets, returned(r, subnetItems), in.Filters)
+		return newFilteredResponse(subnets, outputItems(r, subnetItems), in.Filters)
 	case *ec2.DescribeAddressesInput:
-		return newFilteredResponse(addresses, returned(r, addressItems), in.Filters)
+		return newFilteredResponse(addresses, outputItems(r, addressItems), in.Filters)
 	case *ec2.DescribeNatGatewaysInput:
-		return newFilteredResponse(natGateways, returned(r, natItems), in.Filter)
+		return newFilteredResponse(natGateways, outputItems(r, natItems), in.Filter)
 	case *ec2.DescribeRouteTablesInput:
-		return newFilteredResponse(routeTables, returned(r, routeTableItems), in.Filters)
+		return newFilteredResponse(routeTables, outputItems(r, routeTableItems), in.Filters)
 	case *ec2.DescribeSecurityGroupsInput:
-		return newFilteredResponse(securityGroups, returned(r, securityGroupItems), in.Filters)
+		return newFilteredResponse(securityGroups, outputItems(r, securityGroupItems), in.Filters)
 	case *ec2.DescribeSecurityGroupRulesInput:
-		return newFilteredResponse(securityGroupRules, returned(r, ruleItems), in.Filters)
+		return newFilteredResponse(securityGroupRules, outputItems(r, ruleItems), in.Filters)
 	case *ec2.DescribeKeyPairsInput:
-		return newFilteredResponse(keyPairs, returned(r, keyPairItems), in.Filters)
+		return newFilteredResponse(keyPairs, outputItems(r, keyPairItems), in.Filters)
 	case *ec2.DescribeVolumesInput:
-		return newFilteredResponse(volumes, returned(r, volumeItems), in.Filters, equals("volume-id", in.VolumeIds...))
+		return newFilteredResponse(volumes, outputItems(r, volumeItems), in.Filters, equals("volume-id", in.VolumeIds...))
 	case *ec2.DescribeLaunchTemplatesInput:
-		return newFilteredResponse(launchTemplates, returned(r, templateItems), in.Filters)
+		return newFilteredResponse(launchTemplates, outputItems(r, templateItems), in.Filters)
 	case *ec2.DescribeInstancesInput:
-		return newFilteredResponse(instances, returned(r, instanceItems), in.Filters)
+		return newFilteredResponse(instances, outputItems(r, instanceItems), in.Filters)
 	case *ec2.DescribeNetworkInterfacesInput:
-		found := newFilteredResponse(balancerInterfaces, returned(r, interfaceItems), in.Filters)
+		found := newFilteredResponse(balancerInterfaces, outputItems(r, interfaceItems), in.Filters)
 		if found.query != nil { // the VPC may have the load balancers of other clusters, and of Services
 			found.filters = append(found.filters, startsWith("description", "ELB net/"+topology.LoadBalancerName("api", cluster)+"/"))
 			found.partial = true
@@ -106,12 +111,12 @@ func convertEC2Read(r awsapi.Read, cluster string) response {
 		for _, f := range in.Filters {
 			filters = append(filters, ec2types.Filter{Name: f.Name, Values: f.Values})
 		}
-		return newFilteredResponse(groups, returned(r, groupItems), filters, equals("name", in.AutoScalingGroupNames...))
+		return newFilteredResponse(groups, outputItems(r, groupItems), filters, equals("name", in.AutoScalingGroupNames...))
 	}
 	return response{}
 }
 
-func newResponse(l *list, items []item, filters ...filter) response {
+func newResponse(l *resourceList, items []item, filters ...filter) response {
 	return response{query: &query{list: l, filters: filters}, items: items}
 }
 
@@ -129,26 +134,26 @@ func convertIAMRead(r awsapi.Read, cluster string) response {
 	}
 	switch in := r.Input.(type) {
 	case *iam.GetRoleInput:
-		return newResponse(roles, returned(r, func(out *iam.GetRoleOutput) []item { return []item{roleItem(*out.Role)} }), equals("role", *in.RoleName))
+		return newResponse(roles, outputItems(r, func(out *iam.GetRoleOutput) []item { return []item{roleItem(*out.Role)} }), equals("role", *in.RoleName))
 	case *iam.ListRolePoliciesInput:
-		return newResponse(roles, returned(r, func(out *iam.ListRolePoliciesOutput) []item { return entries("inline", in.RoleName, out.PolicyNames) }), equals("inline", *in.RoleName))
+		return newResponse(roles, outputItems(r, func(out *iam.ListRolePoliciesOutput) []item { return entries("inline", in.RoleName, out.PolicyNames) }), equals("inline", *in.RoleName))
 	case *iam.GetRolePolicyInput:
-		return newResponse(roles, returned(r, func(out *iam.GetRolePolicyOutput) []item {
+		return newResponse(roles, outputItems(r, func(out *iam.GetRolePolicyOutput) []item {
 			return []item{policyItem(in.RoleName, in.PolicyName, out.PolicyDocument)}
 		}), equals("document", *in.RoleName+"/"+*in.PolicyName))
 	case *iam.ListAttachedRolePoliciesInput:
-		return newResponse(roles, returned(r, func(out *iam.ListAttachedRolePoliciesOutput) []item {
+		return newResponse(roles, outputItems(r, func(out *iam.ListAttachedRolePoliciesOutput) []item {
 			return entries("attached", in.RoleName, awsapi.Texts(out.AttachedPolicies, func(p iamtypes.AttachedPolicy) *string { return p.PolicyArn }))
 		}), equals("attached", *in.RoleName))
 	case *iam.ListRolesInput:
-		return newResponse(roles, returned(r, func(out *iam.ListRolesOutput) (all []item) {
+		return newResponse(roles, outputItems(r, func(out *iam.ListRolesOutput) (all []item) {
 			for _, role := range out.Roles {
 				all = append(all, roleNameItem(role.RoleName))
 			}
 			return all
 		}), endsWith("name", "."+cluster)).markPartial()
 	case *iam.ListOpenIDConnectProvidersInput:
-		return newResponse(oidcProviders, returned(r, providerItems), filter{name: "arn", values: []string{cluster}, match: strings.Contains}).markPartial()
+		return newResponse(oidcProviders, outputItems(r, providerItems), filter{name: "arn", values: []string{cluster}, match: strings.Contains}).markPartial()
 	}
 	return response{}
 }
@@ -159,34 +164,37 @@ func convertOtherRead(r awsapi.Read, cluster string) response {
 	}
 	switch in := r.Input.(type) {
 	case *elb.DescribeLoadBalancersInput:
-		return newFilteredResponse(balancers, returned(r, balancerItems), nil, equals("arn", in.LoadBalancerArns...), equals("name", in.Names...))
+		return newFilteredResponse(balancers, outputItems(r, balancerItems), nil, equals("arn", in.LoadBalancerArns...), equals("name", in.Names...))
 	case *elb.DescribeTargetGroupsInput:
-		return newFilteredResponse(balancers, returned(r, targetGroupItems), nil, equals("arn", in.TargetGroupArns...))
+		return newFilteredResponse(balancers, outputItems(r, targetGroupItems), nil, equals("arn", in.TargetGroupArns...))
 	case *elb.DescribeTagsInput:
-		return newResponse(balancerTags, returned(r, tagItems), equals("arn", in.ResourceArns...))
+		return newResponse(balancerTags, outputItems(r, tagItems), equals("arn", in.ResourceArns...))
 	case *eventbridge.ListRulesInput:
-		return newResponse(eventRules, returned(r, eventRuleItems), startsWith("name", aws.ToString(in.NamePrefix)))
+		return newResponse(eventRules, outputItems(r, eventRuleItems), startsWith("name", aws.ToString(in.NamePrefix)))
 	case *route53.ListHostedZonesByNameInput:
 		out, _ := r.Output.(*route53.ListHostedZonesByNameOutput)
-		return newResponse(hostedZones, returned(r, zoneItems), equals("name", listZoneNames(cluster, in, out)...)).markPartial()
-	case *route53.ListResourceRecordSetsInput: // the recorder adds the names
-		return response{&query{list: records, scope: scope{id: *in.HostedZoneId}, filters: []filter{equals("name"), equals("type", "A", "AAAA")}}, returned(r, recordItems), true}
+		return newResponse(hostedZones, outputItems(r, zoneItems), equals("name", listZoneNames(cluster, in, out)...)).markPartial()
+	case *route53.ListResourceRecordSetsInput: // Recorder.Baseline fills in the values of the name filter
+		q := &query{list: records, scope: listScope{id: *in.HostedZoneId}, filters: []filter{equals("name"), equals("type", "A", "AAAA")}}
+		return response{query: q, items: outputItems(r, recordItems), partial: true}
 	case *s3.GetObjectInput:
-		return object(in.Bucket, in.Key, returned(r, func(out *s3.GetObjectOutput) []item { return []item{objectItem(in.Key, out.ETag)} }))
+		return object(in.Bucket, in.Key, outputItems(r, func(out *s3.GetObjectOutput) []item { return []item{objectItem(in.Key, out.ETag)} }))
 	case *s3.HeadObjectInput:
-		return object(in.Bucket, in.Key, returned(r, func(out *s3.HeadObjectOutput) []item { return []item{objectItem(in.Key, out.ETag)} }))
+		return object(in.Bucket, in.Key, outputItems(r, func(out *s3.HeadObjectOutput) []item { return []item{objectItem(in.Key, out.ETag)} }))
 	case *s3.ListObjectsV2Input:
-		if prefix := aws.ToString(in.Prefix); in.Delimiter == nil {
-			return response{objectQuery(r.Region, in.Bucket, max(prefix, aws.ToString(in.StartAfter)), prefix+lastKey), returned(r, objectItems), true}
+		if in.Delimiter == nil {
+			prefix := aws.ToString(in.Prefix)
+			q := objectQuery(r.Region, in.Bucket, max(prefix, aws.ToString(in.StartAfter)), prefix+lastKey)
+			return response{query: q, items: outputItems(r, objectItems), partial: true}
 		}
 	}
 	return response{}
 }
 
-// isImplied reports a read whose response cannot change unless that of another read does.
+// isImplied reports whether a read needs no check, because its response can only change if that of another read does.
 func isImplied(r awsapi.Read) bool {
 	switch r.Input.(type) {
-	case *ec2.DescribeLaunchTemplateVersionsInput: // a version cannot be edited, and its template has the number of the latest
+	case *ec2.DescribeLaunchTemplateVersionsInput: // versions are immutable, and the template has the latest version number
 		return r.Err == nil
 	case *sqs.GetQueueUrlInput: // the attributes of a queue that exists are read too
 		return r.Err == nil
@@ -199,7 +207,8 @@ func isImplied(r awsapi.Read) bool {
 // A call sends one read.
 type call func(context.Context, awsapi.Clients) (any, error)
 
-// newCall returns nil for a read that cannot be sent again. The SDK has no way to send an input without naming its operation.
+// newCall returns a function that sends input again, or nil if the input type is not supported. Every operation is listed,
+// because the SDK cannot dispatch on the input type.
 func newCall(input any) call {
 	for _, try := range []func(any) call{newComputeCall, newBalancerCall, newOtherCall} {
 		if found := try(input); found != nil {

@@ -10,27 +10,27 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// A Recorder notes the reads of one reconcile. It is safe for concurrent use.
+// A Recorder records the AWS reads of one reconcile. It is safe for concurrent use.
 type Recorder struct {
 	account *Account
 	cluster string
 
 	mu      sync.Mutex
 	queries map[string]*recordedQuery
-	reads   map[readKey]read
-	// err is why there can be no baseline.
+	reads   map[readKey]repeatableRead
+	// err is the reason why no baseline can be built, or nil.
 	err error
 }
 
 type recordedQuery struct {
 	*query
-	// items are by hash, so that an item which was read twice counts once, and twice if it changed in between.
+	// items are keyed by hash. An item that was read twice counts once, unless it changed in between.
 	items   map[uint64]item
 	partial bool
 }
 
-// A read is one that no list answers, with the hash of its response.
-type read struct {
+// A repeatableRead is a read that no account-wide list covers, with the hash of its response.
+type repeatableRead struct {
 	key  readKey
 	send call
 	hash uint64
@@ -43,12 +43,12 @@ type readKey struct {
 
 // Record returns a context whose AWS reads are recorded.
 func (a *Account) Record(ctx context.Context, cluster string) (context.Context, *Recorder) {
-	r := &Recorder{account: a, cluster: cluster, queries: map[string]*recordedQuery{}, reads: map[readKey]read{}}
-	return awsapi.WithRecorder(ctx, r.record), r
+	r := &Recorder{account: a, cluster: cluster, queries: map[string]*recordedQuery{}, reads: map[readKey]repeatableRead{}}
+	return awsapi.WithRecorder(ctx, r.recordRead), r
 }
 
-// FindBalancers returns the ARNs of the cluster's load balancers and target groups, which can be a minute old. The baseline then
-// also shows when the cluster gets another.
+// FindBalancers returns the ARNs of the cluster's load balancers and target groups, from a cache that can be a minute old. It
+// also records the result, so that the baseline detects when the cluster gets a new one.
 func (r *Recorder) FindBalancers(ctx context.Context) ([]string, error) {
 	arns, err := r.account.findBalancers(awsapi.WithRecorder(ctx, nil), r.cluster)
 	if err != nil {
@@ -60,36 +60,41 @@ func (r *Recorder) FindBalancers(ctx context.Context) ([]string, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.add(found)
+	r.addResponse(found)
 	return arns, nil
 }
 
-func (r *Recorder) record(made awsapi.Read) {
-	if _, denied := awsapi.Denied(made.Err); denied || isImplied(made) { // if the reconcile could do without a response, so can a check
+// recordRead stores a read as a query on an account-wide list if possible, and otherwise as a call to repeat. If neither works,
+// it sets r.err.
+func (r *Recorder) recordRead(sent awsapi.Read) {
+	// If the reconcile did not need the response to a denied read, a check does not need it either.
+	if _, denied := awsapi.Denied(sent.Err); denied || isImplied(sent) {
 		return
 	}
-	found := convertRead(made, r.cluster)
-	send := newCall(cloneInput(made.Input))
+	found := convertRead(sent, r.cluster)
+	send := newCall(cloneInput(sent.Input))
+	hasResponse := sent.Err == nil || isNotFound(sent.Err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case found.query != nil && (made.Err == nil || isAbsent(made.Err)):
-		r.add(found)
-	case send != nil && (made.Err == nil || isAbsent(made.Err)):
-		key := readKey{reflect.TypeOf(made.Input), hashOf(made.Input)}
-		next := read{key, send, hashResponse(made.Output, made.Err)}
+	case found.query != nil && hasResponse:
+		r.addResponse(found)
+	case send != nil && hasResponse:
+		key := readKey{reflect.TypeOf(sent.Input), hashOf(sent.Input)}
+		next := repeatableRead{key, send, hashResponse(sent.Output, sent.Err)}
 		if earlier, repeated := r.reads[key]; repeated && earlier.hash != next.hash {
-			r.err = fmt.Errorf("the response to %T changed during the reconcile", made.Input)
+			r.err = fmt.Errorf("the response to %T changed during the reconcile", sent.Input)
 		}
 		r.reads[key] = next
-	case made.Err != nil:
-		r.err = made.Err
+	case sent.Err != nil:
+		r.err = sent.Err
 	default:
-		r.err = fmt.Errorf("%T can be neither listed nor repeated", made.Input)
+		r.err = fmt.Errorf("%T can be neither listed nor repeated", sent.Input)
 	}
 }
 
-func (r *Recorder) add(found response) {
+// addResponse merges the items of a response into the recorded query with the same key. The caller must hold r.mu.
+func (r *Recorder) addResponse(found response) {
 	recorded := r.queries[found.key()]
 	if recorded == nil {
 		recorded = &recordedQuery{found.query, map[uint64]item{}, found.partial}
@@ -100,7 +105,8 @@ func (r *Recorder) add(found response) {
 	}
 }
 
-// cloneInput returns a deep copy, or nil. An input can point into the observation that made it, which a baseline must not keep alive.
+// cloneInput returns a deep copy of an SDK input, or nil if that fails. The original can point into the observation that
+// created it, which a baseline must not keep in memory.
 func cloneInput(input any) any {
 	clone := reflect.New(reflect.TypeOf(input).Elem()).Interface()
 	if data, err := json.Marshal(input); err != nil || json.Unmarshal(data, clone) != nil {
@@ -109,7 +115,7 @@ func cloneInput(input any) any {
 	return clone
 }
 
-func isAbsent(err error) bool { return awsapi.NotFound(err) || awsapi.Code(err) == "NotFound" }
+func isNotFound(err error) bool { return awsapi.NotFound(err) || awsapi.Code(err) == "NotFound" }
 
 func hashResponse(output any, err error) uint64 {
 	if err != nil {
@@ -118,8 +124,8 @@ func hashResponse(output any, err error) uint64 {
 	return hashOf(output)
 }
 
-// Baseline ends the recording. dnsNames are the names of the records that the reconcile searched its hosted zone for. The error
-// says which read cannot be checked again.
+// Baseline ends the recording and returns its result. dnsNames are the record names that the reconcile searched for in its
+// hosted zone. It returns an error if a read failed, changed during the reconcile, or cannot be checked again.
 func (r *Recorder) Baseline(dnsNames []string) (*Baseline, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,11 +10,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// documents are Quorate's own, which are few. files are kops's: its folders also have thousands of backups, so that a listing costs
-// about two requests for each cluster.
+// quorateDocuments lists Quorate's own few objects. kopsFiles lists the files of kops. It rotates, because kops's folders also
+// contain thousands of backups and listing them takes about two requests per cluster.
 var (
-	documents = &list{name: "Quorate's state", read: readObjects}
-	files     = &list{name: "the state store", rotates: true, read: readObjects}
+	quorateDocuments = &resourceList{name: "Quorate's state", read: readObjects}
+	kopsFiles        = &resourceList{name: "the state store", rotates: true, read: readObjects}
 )
 
 const stateFolder = "/.quorate/"
@@ -22,9 +22,10 @@ const stateFolder = "/.quorate/"
 // lastKey sorts after every key with the same prefix.
 const lastKey = "\U0010FFFF"
 
-// objectQuery matches the keys from first to last, both included. Leases are left out: they change with every reconcile.
+// objectQuery returns a query for the keys from first to last, inclusive. A range excludes leases, because they change with
+// every reconcile.
 func objectQuery(region string, bucket *string, first, last string) *query {
-	q := &query{list: files, scope: scope{aws.ToString(bucket), region}, filters: []filter{equals("key", first)}}
+	q := &query{list: kopsFiles, scope: listScope{aws.ToString(bucket), region}, filters: []filter{equals("key", first)}}
 	if first != last {
 		q.filters = []filter{
 			{name: "key", values: []string{first}, match: func(key, first string) bool { return key >= first }},
@@ -33,7 +34,7 @@ func objectQuery(region string, bucket *string, first, last string) *query {
 		}
 	}
 	if strings.Contains("/"+first, stateFolder) {
-		q.list = documents
+		q.list = quorateDocuments
 	}
 	return q
 }
@@ -49,42 +50,44 @@ func objectItems(out *s3.ListObjectsV2Output) (all []item) {
 	return all
 }
 
-// readObjects lists a bucket in one direction, and skips the pages that no query asks for.
-func readObjects(ctx context.Context, s source, found func(item)) error {
+// readObjects lists a bucket in key order, skipping ahead over the key ranges that no query covers.
+func readObjects(ctx context.Context, s listRequest, found func(item)) error {
 	clients, err := s.account.connect(ctx, s.scope.region)
 	if err != nil {
 		return err
 	}
-	var spans [][2]string
+	type keyRange struct{ first, last string }
+	var ranges []keyRange
 	for _, q := range s.queries {
-		spans = append(spans, [2]string{q.filters[0].values[0], q.filters[min(1, len(q.filters)-1)].values[0]})
+		// objectQuery creates one filter for a single key. For a range, the first two filters are its bounds.
+		ranges = append(ranges, keyRange{q.filters[0].values[0], q.filters[min(1, len(q.filters)-1)].values[0]})
 	}
-	slices.SortFunc(spans, func(a, b [2]string) int { return cmp.Compare(a[0], b[0]) })
-	last := slices.MaxFunc(spans, func(a, b [2]string) int { return cmp.Compare(a[1], b[1]) })
-	prefix := commonFolder(spans[0][0], last[1])
-	listed := ""
-	for _, span := range spans {
-		for listed < span[1] {
-			in := &s3.ListObjectsV2Input{Bucket: &s.scope.id, Prefix: &prefix, StartAfter: aws.String(max(listed, before(span[0])))}
+	slices.SortFunc(ranges, func(a, b keyRange) int { return cmp.Compare(a.first, b.first) })
+	highest := slices.MaxFunc(ranges, func(a, b keyRange) int { return cmp.Compare(a.last, b.last) })
+	prefix := commonFolder(ranges[0].first, highest.last)
+	listedUpTo := ""
+	for _, keys := range ranges {
+		for listedUpTo < keys.last {
+			in := &s3.ListObjectsV2Input{Bucket: &s.scope.id, Prefix: &prefix, StartAfter: aws.String(max(listedUpTo, keyBefore(keys.first)))}
 			out, err := clients.S3.ListObjectsV2(ctx, in)
-			if err := readWhole(out, err, objectItems, found); err != nil || !aws.ToBool(out.IsTruncated) || len(out.Contents) == 0 {
+			if err := readUnpaged(out, err, objectItems, found); err != nil || !aws.ToBool(out.IsTruncated) || len(out.Contents) == 0 {
 				return err
 			}
-			listed = aws.ToString(out.Contents[len(out.Contents)-1].Key)
+			listedUpTo = aws.ToString(out.Contents[len(out.Contents)-1].Key)
 		}
 	}
 	return nil
 }
 
-// before returns a key just before the given one. Keys in a state store are ASCII.
-func before(key string) string {
+// keyBefore returns a key that sorts just before the given one. It relies on state store keys being ASCII.
+func keyBefore(key string) string {
 	if key == "" {
 		return ""
 	}
 	return key[:len(key)-1] + string(rune(key[len(key)-1]-1)) + "~"
 }
 
-// commonFolder is the folder that has both keys, with its slash; empty for the root.
+// commonFolder returns the deepest folder that contains both keys, with its trailing slash, or "" for the root.
 func commonFolder(a, b string) string {
 	n := 0
 	for n < len(a) && n < len(b) && a[n] == b[n] {

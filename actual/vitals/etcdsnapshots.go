@@ -21,14 +21,14 @@ type EtcdSnapshot struct {
 	Member string    `json:"member"`
 	Volume string    `json:"volume"`
 	Time   time.Time `json:"time"`
-	// SizeGiB is that of the volume.
+	// SizeGiB is the size of the source volume.
 	SizeGiB int `json:"sizeGiB"`
-	// State is EC2's: pending, completed or error.
+	// State is the EC2 snapshot state: pending, completed or error.
 	State string `json:"state"`
 }
 
-// EtcdSnapshots finds a cluster's snapshots by the tags that they have from their volumes, which need not exist any more.
-// The newest comes first.
+// EtcdSnapshots returns a cluster's etcd snapshots, newest first. It finds them by the tags copied from their volumes, so the
+// volumes need not exist any more.
 func EtcdSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, cluster string) ([]EtcdSnapshot, error) {
 	snapshots, err := awsapi.OwnSnapshots(ctx, api, awsapi.Filter("tag:"+topology.TagCluster, cluster))
 	var found []EtcdSnapshot
@@ -36,7 +36,10 @@ func EtcdSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, clus
 		for _, tag := range s.Tags {
 			member, etcd, isEtcd := strings.Cut(strings.TrimSuffix(aws.ToString(tag.Value), "."+cluster), ".etcd-")
 			if aws.ToString(tag.Key) == "Name" && isEtcd {
-				found = append(found, EtcdSnapshot{aws.ToString(s.SnapshotId), etcd, member, aws.ToString(s.VolumeId), aws.ToTime(s.StartTime), int(aws.ToInt32(s.VolumeSize)), string(s.State)})
+				found = append(found, EtcdSnapshot{
+					ID: aws.ToString(s.SnapshotId), Etcd: etcd, Member: member, Volume: aws.ToString(s.VolumeId),
+					Time: aws.ToTime(s.StartTime), SizeGiB: int(aws.ToInt32(s.VolumeSize)), State: string(s.State),
+				})
 			}
 		}
 	}

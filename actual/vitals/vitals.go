@@ -1,8 +1,8 @@
-// Package vitals answers one question: what did a cluster's Auto Scaling groups do lately, and how old are its etcd snapshots?
+// Package vitals reads the recent activity of a cluster's Auto Scaling groups and the age of its etcd snapshots.
 //
-// Plans do not need these facts; package checkup judges them. Start with [Groups], which reads each group's desired size,
-// its launch template version, those of its instances, and its recent scaling activities. [Snapshots] reads when EBS
-// snapshots of the etcd volumes were last taken.
+// Package checkup evaluates this data; plans do not use it. Start with [Groups], which reads each group's desired capacity, the
+// launch template versions of the group and its instances, and its recent scaling activities. [Snapshots] reads when the etcd
+// volumes were last snapshotted.
 package vitals
 
 import (
@@ -21,32 +21,32 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// GroupReader lists the calls about groups.
+// GroupReader is the part of the Auto Scaling client that this package uses.
 type GroupReader interface {
 	DescribeAutoScalingGroups(context.Context, *autoscaling.DescribeAutoScalingGroupsInput, ...func(*autoscaling.Options)) (*autoscaling.DescribeAutoScalingGroupsOutput, error)
 	DescribeScalingActivities(context.Context, *autoscaling.DescribeScalingActivitiesInput, ...func(*autoscaling.Options)) (*autoscaling.DescribeScalingActivitiesOutput, error)
 }
 
-// A Group is the condition of one Auto Scaling group.
+// A Group is the current state of one Auto Scaling group.
 type Group struct {
 	Ref     topology.Ref
 	Desired int
-	// Version is the number of the template version that new instances are made from, or "$Latest" or
-	// "$Default" for a group that is pinned to none.
+	// Version is the launch template version for new instances: a number, or "$Latest" or "$Default" if the group is not
+	// pinned.
 	Version string
-	// Versions are the numbers that the instances were made from, by EC2 instance id.
+	// Versions maps EC2 instance IDs to the launch template versions that they were launched from.
 	Versions map[string]string
-	// Last are its newest activities, at most [activities], the newest first.
+	// Last has the group's most recent activities, newest first, up to [maxActivities].
 	Last []Activity
 }
 
-// Pinned reports whether the group names its version by a number.
+// Pinned reports whether the group uses a fixed launch template version number.
 func (g Group) Pinned() bool { return g.Version != "" && !strings.HasPrefix(g.Version, "$") }
 
-// An Activity is something that a group did, or tried.
+// An Activity is a scaling activity of a group.
 type Activity struct {
 	Description string
-	// Message is AWS's reason, where it failed.
+	// Message is AWS's status message, which explains a failure.
 	Message string
 	Failed  bool
 	Began   time.Time
@@ -54,10 +54,12 @@ type Activity struct {
 	Ended time.Time
 }
 
-// activities are enough to see the one that ended last behind those in progress.
-const activities = 10
+// maxActivities is how many activities to read per group. AWS lists those in progress first, and ten are enough to also include
+// the last completed one.
+const maxActivities = 10
 
-// Groups reads the groups of a cluster, sorted by name: one call for all of them, and one for each.
+// Groups returns the Auto Scaling groups of a cluster, sorted by name. It makes one call to list the groups, and one more for
+// each group.
 func Groups(ctx context.Context, api GroupReader, cluster string) ([]Group, error) {
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.TagCluster), Values: []string{cluster}}},
@@ -70,17 +72,17 @@ func Groups(ctx context.Context, api GroupReader, cluster string) ([]Group, erro
 	}
 	found = slices.DeleteFunc(found, func(g asgtypes.AutoScalingGroup) bool { return aws.ToString(g.Status) != "" }) // it is being deleted
 	groups, err := awsapi.Each(ctx, found, func(ctx context.Context, g asgtypes.AutoScalingGroup) (Group, error) {
-		activities, err := last(ctx, api, aws.ToString(g.AutoScalingGroupName))
-		return groupOf(g, activities), err
+		activities, err := readRecentActivities(ctx, api, aws.ToString(g.AutoScalingGroupName))
+		return convertGroup(g, activities), err
 	})
 	slices.SortFunc(groups, func(a, b Group) int { return topology.CompareRefs(a.Ref, b.Ref) })
 	return groups, err
 }
 
-func groupOf(g asgtypes.AutoScalingGroup, last []Activity) Group {
+func convertGroup(g asgtypes.AutoScalingGroup, recent []Activity) Group {
 	out := Group{
 		Ref:     topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)},
-		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, Last: last,
+		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, Last: recent,
 	}
 	if spec := awsapi.TemplateOf(g); spec != nil {
 		out.Version = cmp.Or(aws.ToString(spec.Version), topology.DefaultVersion)
@@ -93,10 +95,11 @@ func groupOf(g asgtypes.AutoScalingGroup, last []Activity) Group {
 	return out
 }
 
-// last reads what a group did last. AWS lists the activities in progress first, then the newest.
-func last(ctx context.Context, api GroupReader, group string) ([]Activity, error) {
+// readRecentActivities returns a group's latest scaling activities, newest first. It sorts them because AWS lists the
+// activities in progress first.
+func readRecentActivities(ctx context.Context, api GroupReader, group string) ([]Activity, error) {
 	out, err := api.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
-		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(activities),
+		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(maxActivities),
 	})
 	if err != nil {
 		return nil, err
@@ -113,14 +116,13 @@ func last(ctx context.Context, api GroupReader, group string) ([]Activity, error
 	return found, nil
 }
 
-// A Snapshot is a completed copy of an etcd volume.
+// A Snapshot is a completed EBS snapshot of an etcd volume.
 type Snapshot struct {
 	ID, Volume string
 	Taken      time.Time
 }
 
-// Snapshots reads the completed snapshots of these volumes that the account owns, the newest first. It costs a
-// call for each 1000.
+// Snapshots returns the account's completed snapshots of the given volumes, newest first. It makes one call per 1000 snapshots.
 func Snapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, volumes []string) ([]Snapshot, error) {
 	if len(volumes) == 0 {
 		return nil, nil

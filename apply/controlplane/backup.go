@@ -14,16 +14,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// backupRetry is how long nothing is tried again after AWS could not take a snapshot.
-const backupRetry = 5 * time.Minute
+// snapshotRetryDelay is how long to wait after a failed snapshot before starting another.
+const snapshotRetryDelay = 5 * time.Minute
 
-// Snapshots of etcd volumes are taken before an instance of the control plane goes.
+// Snapshots manages the EBS snapshots of etcd volumes that are taken before a control-plane instance is terminated.
 type Snapshots interface {
-	// Backups lists those of volumes, the newest first. The volumes are given by id, each with its etcd cluster.
+	// Backups lists the snapshots of the given volumes, newest first. etcds maps each volume ID to the name of its etcd cluster.
 	Backups(ctx context.Context, etcds map[string]string) (Backups, error)
-	// BackUp begins one of a member's volume.
+	// BackUp starts a snapshot of a member's volume.
 	BackUp(ctx context.Context, of Member, volume Volume) error
-	// Prune removes what is older than the newest ones of an etcd cluster.
+	// Prune deletes all but the newest snapshots of an etcd cluster.
 	Prune(ctx context.Context, all Backups, etcd string) error
 }
 
@@ -32,24 +32,25 @@ type Backup struct {
 	ID, Etcd string
 	Begun    time.Time
 	State    BackupState
-	// Progress and Message are AWS's words.
+	// Progress and Message are as reported by EC2.
 	Progress, Message string
 }
 
-// Backups are sorted, the newest first.
+// Backups is a list of snapshots, newest first.
 type Backups []Backup
 
-// A BackupState is how far AWS is with a snapshot, in EC2's words.
+// A BackupState is the EC2 state of a snapshot.
 type BackupState string
 
-// The states.
+// The EC2 snapshot states.
 const (
 	BackupPending   BackupState = "pending"
 	BackupCompleted BackupState = "completed"
 	BackupFailed    BackupState = "error"
 )
 
-// Of is the newest snapshot of an etcd cluster, in the form in which package rollout wants it.
+// Of summarizes the snapshots of an etcd cluster that are at most maxAge old: whether one is completed, is pending, or has just
+// failed.
 func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.Backup {
 	state := rollout.Backup{Etcd: etcd}
 	for _, b := range all {
@@ -62,64 +63,65 @@ func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.
 			state.Fresh = true
 		case b.State == BackupPending && state.Pending == "":
 			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(b.Progress, "0%"), b.ID)
-		case b.State == BackupFailed && age < backupRetry:
-			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(backupRetry))
+		case b.State == BackupFailed && age < snapshotRetryDelay:
+			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(snapshotRetryDelay))
 		}
 	}
 	return state
 }
 
-// source picks the member of an etcd cluster whose volume a snapshot is taken of: a healthy voter, rather one that stays
-// and follows. The only member of a cluster is taken as it is.
-func (s Status) source(etcd string, mine Node) (Member, bool) {
+// findSnapshotSource picks the member of an etcd cluster whose volume is snapshotted. It must be a healthy voter, unless it is
+// the only member. Followers are preferred to the leader, and a member on the leaving node is the last choice.
+func (s Status) findSnapshotSource(etcd string, leaving Node) (Member, bool) {
 	i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd })
 	if i < 0 {
 		return Member{}, false
 	}
-	var fit []Member
+	var candidates []Member
 	report := s.Etcd[i]
 	for _, n := range s.Nodes {
 		for _, m := range n.Members {
 			voter := slices.ContainsFunc(report.Members, func(v quorum.Member) bool {
-				return v.Name == m.Name && !v.Learner && (v.Health == quorum.Healthy || len(report.Members) == 1)
+				usable := v.Health == quorum.Healthy || len(report.Members) == 1
+				return v.Name == m.Name && !v.Learner && usable
 			})
 			if m.Etcd == etcd && voter && s.facts.Volumes[m.Volume].ID != "" {
-				fit = append(fit, m)
+				candidates = append(candidates, m)
 			}
 		}
 	}
-	if len(fit) == 0 {
+	if len(candidates) == 0 {
 		return Member{}, false
 	}
 	rank := func(m Member) int {
 		switch {
-		case mine.carries(m.Etcd, m.Name):
+		case leaving.hostsMember(m.Etcd, m.Name):
 			return 2
 		case report.Leader == m.Name:
 			return 1
 		}
 		return 0
 	}
-	return slices.MinFunc(fit, func(a, b Member) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name)) }), true
+	return slices.MinFunc(candidates, func(a, b Member) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Name, b.Name)) }), true
 }
 
-// backups are the snapshots of all etcd clusters that the node carries members of.
-func (s Status) backups(all Backups, mine Node, now time.Time) []rollout.Backup {
-	var of []rollout.Backup
-	for _, m := range mine.Members {
-		state := all.Of(m.Etcd, now, cmp.Or(s.rolling[mine.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
-		if from, ok := s.source(m.Etcd, mine); ok && state.Lack == "" {
+// backupStates returns the snapshot state of each etcd cluster that has a member on the leaving node.
+func (s Status) backupStates(all Backups, leaving Node, now time.Time) []rollout.Backup {
+	var states []rollout.Backup
+	for _, m := range leaving.Members {
+		state := all.Of(m.Etcd, now, cmp.Or(s.rolling[leaving.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
+		if from, ok := s.findSnapshotSource(m.Etcd, leaving); ok && state.Lack == "" {
 			state.From = from.Name
 		} else if state.Lack == "" {
 			state.Lack = "no member of it is a healthy voter"
 		}
-		of = append(of, state)
+		states = append(states, state)
 	}
-	return of
+	return states
 }
 
-// etcds are the etcd clusters by the id of each volume.
-func (s Status) etcds() map[string]string {
+// etcdNamesByVolumeID maps the ID of each etcd volume to the name of its etcd cluster.
+func (s Status) etcdNamesByVolumeID() map[string]string {
 	etcds := map[string]string{}
 	for _, n := range s.Nodes {
 		for _, m := range n.Members {

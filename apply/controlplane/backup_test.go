@@ -15,7 +15,7 @@ func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 	if s := failed.Of("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
 		t.Errorf("a failed one is %+v", s)
 	}
-	if s := failed.Of("main", begun.Add(backupRetry), topology.DefaultSnapshotMaxAge); s.Lack != "" {
+	if s := failed.Of("main", begun.Add(snapshotRetryDelay), topology.DefaultSnapshotMaxAge); s.Lack != "" {
 		t.Errorf("it still says %q", s.Lack)
 	}
 }
@@ -35,7 +35,7 @@ func TestOfWhomASnapshotIsTaken(t *testing.T) {
 		"the only one, whatever is the matter": {plane("1a").being(1, "a", quorum.Unknown), 0, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got, _ := c.status.source("main", c.status.Nodes[c.mine]); got.Name != c.want {
+			if got, _ := c.status.findSnapshotSource("main", c.status.Nodes[c.mine]); got.Name != c.want {
 				t.Errorf("of %q, want %q", got.Name, c.want)
 			}
 		})
@@ -59,7 +59,7 @@ func TestAnOnlyControlPlaneNodeGoesIfItsManifestAllowsDowntime(t *testing.T) {
 			s := c.status
 			group := s.Nodes[0].Group
 			s.rolling = map[topology.Ref]topology.RollingUpdate{group: {AllowDowntime: c.allowed}}
-			s.conclude()
+			s.deriveReadiness()
 			if got := s.MayGo(group); got.Answer != c.answer || !strings.Contains(got.Reason.String(), c.sentence) {
 				t.Errorf("%s: %s", got.Answer, got.Reason)
 			}

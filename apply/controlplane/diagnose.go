@@ -11,44 +11,47 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// FactsOf reads what is the same for all groups, of workers too. The callers find out what they lack.
+// FactsOf returns the repair facts that control-plane and worker groups have in common. Callers add the rest.
 func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group {
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
 	marks := r.ReadMarks(group.Ref(), live.Marks)
 	return repair.Group{
 		Ref: group.Ref(), Now: r.Now(), Limit: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
 		Made:    repair.Made{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
-		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.rolls(group, marks),
+		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.isAboutToRoll(group, marks),
 		Health: r.Validator.Health(group.Ref()), RetryID: RetryHalt(r.Confirmations, group.Ref(), marks.Halt).ID,
 	}
 }
 
-// diagnose gathers what is known of a node, and asks further only where it is not ready.
-func (r *Run) diagnose(ctx context.Context, s Status, n Node) (repair.Node, error) {
+// gatherRepairFacts returns the input for [repair.Node.Judge]. It makes additional AWS calls only for a node that has a problem.
+func (r *Run) gatherRepairFacts(ctx context.Context, s Status, n Node) (repair.Node, error) {
 	live := s.facts.Groups[n.Group.Name]
 	facts := repair.Node{
-		Group: r.FactsOf(n.wanted, live), Zone: n.Zone, Others: s.versionsBeside(n), Missing: s.lacks(n), Witnesses: n.witnesses,
+		Group: r.FactsOf(n.wanted, live), Zone: n.Zone, Others: s.describeOtherVersions(n), Missing: s.nodeProblems(n), Witnesses: n.witnesses,
 	}
 	if r.transferState(n).Failure.Code != "" {
 		facts.Rolls = false // the rollout has given up on this node, so it is repaired like any other
 	}
-	for _, i := range live.counted() {
+	for _, i := range live.activeInstances() {
 		instance := s.facts.Instances[i.ID].Instance
-		instance.ID = i.ID // of one that does not run no more is known
+		instance.ID = i.ID // only the ID is known of an instance that is not running
 		facts.Instances = append(facts.Instances, instance)
 	}
 	if len(facts.Missing) == 0 {
 		return facts, nil
 	}
-	facts.Starts, facts.Joins, facts.Members, facts.Unhealthy = n.starts(), s.joins(n), len(n.Members), s.unhealthy(n)
+	facts.Starts = n.hasVolumes()
+	facts.Joins = s.isWaitingToJoin(n)
+	facts.Members = len(n.Members)
+	facts.Unhealthy = s.unhealthyMembers(n)
 	for _, m := range n.Members {
-		facts.Volumes = append(facts.Volumes, s.facts.volume(m.Volume, live))
+		facts.Volumes = append(facts.Volumes, s.facts.volumeFacts(m.Volume, live))
 	}
-	return facts, r.askFurther(ctx, &facts)
+	return facts, r.addFailureDetails(ctx, &facts)
 }
 
-// volume is one of a member of the group.
-func (f Facts) volume(ref topology.Ref, group Group) repair.Volume {
+// volumeFacts describes an etcd volume of the group, and the instance that it is attached to.
+func (f Facts) volumeFacts(ref topology.Ref, group Group) repair.Volume {
 	volume := repair.Volume{Ref: ref, ID: f.Volumes[ref].ID}
 	for _, a := range f.Volumes[ref].Attachments {
 		volume.Holder = a.Instance
@@ -59,8 +62,8 @@ func (f Facts) volume(ref topology.Ref, group Group) repair.Volume {
 	return volume
 }
 
-// versionsBeside tells what the other nodes were made from.
-func (s Status) versionsBeside(n Node) []string {
+// describeOtherVersions returns one phrase per other node, naming the launch template version that it runs.
+func (s Status) describeOtherVersions(n Node) []string {
 	var others []string
 	for _, other := range s.Nodes {
 		if version := s.facts.Instances[other.Instance].Version; other.Group != n.Group && version != "" {
@@ -70,8 +73,9 @@ func (s Status) versionsBeside(n Node) []string {
 	return others
 }
 
-// askFurther asks what an instance that is not there, or late, may wait for.
-func (r *Run) askFurther(ctx context.Context, facts *repair.Node) (err error) {
+// addFailureDetails asks AWS why an instance is missing or slow to become ready. It adds the last launch attempt, the state of
+// the zone, and the state of other instances that still have the node's volumes attached.
+func (r *Run) addFailureDetails(ctx context.Context, facts *repair.Node) (err error) {
 	switch {
 	case len(facts.Instances) > 1:
 		return nil
@@ -86,7 +90,8 @@ func (r *Run) askFurther(ctx context.Context, facts *repair.Node) (err error) {
 		return err
 	}
 	for i, v := range facts.Volumes {
-		if v.Holder == "" || v.Ending || len(facts.Instances) == 1 && v.Holder == facts.Instances[0].ID {
+		onOwnInstance := len(facts.Instances) == 1 && v.Holder == facts.Instances[0].ID
+		if v.Holder == "" || v.Ending || onOwnInstance {
 			continue
 		}
 		if facts.Volumes[i].HolderState, facts.Volumes[i].HolderEnded, err = r.Reader.StateOf(ctx, v.Holder); err != nil {
@@ -96,35 +101,31 @@ func (r *Run) askFurther(ctx context.Context, facts *repair.Node) (err error) {
 	return nil
 }
 
-// Who is a member of etcd is decided by etcd-manager on the control-plane nodes. Here it is only watched.
-
-// unhealthy are the members on a node that etcd lists and that are certainly not healthy.
-func (s Status) unhealthy(n Node) []repair.Member {
+// unhealthyMembers returns the members on a node that are in etcd's member list and are known to be unhealthy.
+func (s Status) unhealthyMembers(n Node) []repair.Member {
 	var members []repair.Member
 	for _, r := range s.Etcd {
 		for _, m := range r.Members {
-			if slices.Contains(r.Listed, m.Name) && m.Health == quorum.Unhealthy && n.carries(r.Name, m.Name) {
-				// A successor is silent under the same name until etcd-manager has removed the member with the alarm.
-				boots := r.Silent[m.Name] && s.At.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit()
-				corrupt := slices.Contains(r.Corrupt, m.Name) && !boots
-				seat := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
-				members = append(members, repair.Member{Etcd: r.Name, Name: m.Name, Volume: s.facts.Volumes[seat.Volume].ID, Corrupt: corrupt})
+			if slices.Contains(r.Listed, m.Name) && m.Health == quorum.Unhealthy && n.hostsMember(r.Name, m.Name) {
+				// A replacement member has the same name, and does not answer until etcd-manager has removed the member that
+				// raised the alarm. It must not be mistaken for the corrupt one.
+				isBooting := r.Silent[m.Name] && s.At.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit()
+				corrupt := slices.Contains(r.Corrupt, m.Name) && !isBooting
+				hosted := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
+				members = append(members, repair.Member{Etcd: r.Name, Name: m.Name, Volume: s.facts.Volumes[hosted.Volume].ID, Corrupt: corrupt})
 			}
 		}
 	}
 	return members
 }
 
-// joins reports that the instance of a node runs with its volumes, and that all it lacks is that etcd-manager takes its
-// members in.
-func (s Status) joins(n Node) bool {
-	if !n.starts() || len(s.unhealthy(n)) > 0 {
+// isWaitingToJoin reports whether the node's instance runs with its volumes attached, and only waits for etcd-manager to add its
+// members. etcd-manager alone changes the membership; Quorate only observes it.
+func (s Status) isWaitingToJoin(n Node) bool {
+	if !n.hasVolumes() || len(s.unhealthyMembers(n)) > 0 {
 		return false
 	}
 	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		return r.Listed != nil && slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == r.Name && !slices.Contains(r.Listed, m.Name) })
 	})
 }
-
-// starts reports that nothing keeps a node's instance from starting members.
-func (n Node) starts() bool { return n.Instance != "" && len(n.unattached) == 0 }

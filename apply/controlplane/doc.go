@@ -1,19 +1,20 @@
-// Package controlplane answers: may this control-plane node go now, and what is the next move?
+// Package controlplane replaces, repairs and maintains control-plane nodes without putting etcd quorum at risk.
 //
-// It guards quorum, and can be read alone. Read in this order:
+// "The gate" is the quorum check that every disruption of a control-plane node needs. Read in this order:
 //
-//  1. quorum: may these etcd members be down at the same time, now? A table of rules.
-//  2. status.go: the control plane as it is now, by what AWS, etcd and Kubernetes say. observe.go asks them, facts.go
-//     judges the answers of AWS, and package health asks the members of etcd.
-//  3. gate.go: [Status.MayGo] lets one node go when every other one has recovered and quorum agrees.
-//  4. replace.go: how a node is replaced, move by move. rollout, a pure function, decides which move is next. moves.go
-//     makes the moves, backup.go takes the snapshots, and leadership.go transfers etcd leadership.
-//  5. repair.go: what is done about a node that is broken. repair, a pure function, decides what that is. diagnose.go
-//     gathers its facts, and witness.go asks who else knows how an instance is.
-//  6. halt.go: when nothing may roll, and how a roll goes back. release.go: nodes that stay after all, or are gone.
-//     irreversible.go: steps that cannot be rolled back. member.go: a node whose members get new volumes.
-//  7. maintenance.go: compaction and defragmentation. nospace.go: what is done while etcd is out of space.
+//  1. Package quorum has the rules that decide whether a set of etcd members may be down at the same time.
+//  2. status.go defines the observed state of the control plane. observe.go collects it from AWS, etcd and Kubernetes, facts.go
+//     evaluates the AWS responses, and package etcdclient probes the etcd members.
+//  3. gate.go allows the removal of one node if all others are ready and the quorum rules agree. permit.go turns that decision
+//     into a permit for a disruptive AWS call.
+//  4. replace.go replaces a node, one move at a time. Package rollout chooses the next move, moves.go executes it, backup.go
+//     takes snapshots, and leadership.go transfers etcd leadership.
+//  5. repair.go repairs broken nodes. Package repair chooses the action, diagnose.go gathers its input, and witness.go runs
+//     independent health checks of an instance.
+//  6. halt.go halts and rolls back a failed rollout. release.go returns nodes to service and finishes replacements.
+//     irreversible.go handles steps that cannot be rolled back. member.go removes a node whose members get new volumes.
+//  7. maintenance.go compacts and defragments etcd. nospace.go handles the NOSPACE alarm.
 //
-// A [Run] is all that one reconcile does here. It changes AWS only through a [Writer] and a [Remover], and uses no type
-// of the AWS SDK. The operations ask here when worker groups may roll, and mark and halt them by the same rules.
+// A [Run] holds the state of one reconcile. It changes AWS only through a [Writer] and a [Remover], and uses no AWS SDK types.
+// Operations also use this package to decide when worker groups may roll, and to mark and halt those groups.
 package controlplane

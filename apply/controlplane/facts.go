@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -12,45 +13,45 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Facts are AWS's answers about the control plane, as plain values.
+// Facts are the AWS responses about the control plane, as plain values.
 type Facts struct {
 	// Groups are the Auto Scaling groups, by name.
 	Groups map[string]Group
-	// Instances are those of the control plane that are pending or running, by id.
+	// Instances are the pending and running control-plane instances, by ID.
 	Instances map[string]Instance
-	// Volumes are those of etcd.
+	// Volumes are the etcd volumes.
 	Volumes map[topology.Ref]Volume
-	// Targets says of each load balancer how the instances behind it are, by id. One that it does not know has no state.
+	// Targets has the target health at each load balancer, by instance ID. An instance that is not registered has no entry.
 	Targets map[topology.Ref]map[string]TargetState
 }
 
 // A Group is an Auto Scaling group as it is now.
 type Group struct {
 	Instances []GroupInstance
-	// Marks are the tags by which the service remembers what it did about the group.
+	// Marks are the tags in which Quorate records rollouts and repairs of the group.
 	Marks topology.Tags
-	// Templated groups launch from a template, of which Pinned is the version.
+	// Templated is set if the group uses a launch template. Pinned is the version that it launches.
 	Templated bool
 	Pinned    string
 	Desired   int
-	// Deleting groups are being deleted, and Suspended ones launch nothing.
+	// Deleting is set while the group is being deleted, and Suspended while its Launch process is suspended.
 	Deleting, Suspended bool
 }
 
-// A GroupInstance is an instance as its group sees it, in the words of Auto Scaling.
+// A GroupInstance is an instance with its Auto Scaling lifecycle state and health status.
 type GroupInstance struct{ ID, Lifecycle, Health string }
 
-// counted are the instances that the group counts on: not the ones that it is terminating already.
-func (g Group) counted() []GroupInstance {
+// activeInstances returns the group's instances, except those that it is terminating or detaching.
+func (g Group) activeInstances() []GroupInstance {
 	return slices.DeleteFunc(slices.Clone(g.Instances), func(i GroupInstance) bool { return !repair.Counts(i.Lifecycle) })
 }
 
-// An Instance is one of EC2.
+// An Instance is an EC2 instance of the control plane.
 type Instance struct {
 	repair.Instance
 	Zone    string
 	Address netip.Addr
-	// Leaving is when it was begun to be taken out of service; zero for all others.
+	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
 	// Timed reports that the instance has the tag that says how long it took to become ready.
 	Timed bool
@@ -60,23 +61,23 @@ type Instance struct {
 	EtcdVersions string
 }
 
-// A Volume is one of EBS.
+// A Volume is an EBS volume.
 type Volume struct {
 	ID          string
 	Tags        topology.Tags
 	Attachments []Attachment
 }
 
-// An Attachment of a volume to an instance has EC2's state: attaching, attached, detaching, busy.
+// An Attachment links a volume to an instance. State is EC2's: attaching, attached, detaching or busy.
 type Attachment struct {
 	Instance, State string
 	Since           time.Time
 }
 
-// A TargetState is how a load balancer finds an instance, in the words of target groups.
+// A TargetState is the health of an instance at a load balancer, as target groups name it.
 type TargetState string
 
-// The states that mean something here.
+// The target states that this package distinguishes.
 const (
 	TargetHealthy           TargetState = "healthy"
 	TargetUnhealthy         TargetState = "unhealthy"
@@ -84,8 +85,8 @@ const (
 	TargetUnhealthyDraining TargetState = "unhealthy.draining"
 )
 
-// holder is the control-plane group whose instance a volume is attached to; zero if it is free, or attached elsewhere.
-func (f Facts) holder(volume topology.Ref) topology.Ref {
+// attachedGroup returns the control-plane group whose instance has the volume attached, or the zero Ref.
+func (f Facts) attachedGroup(volume topology.Ref) topology.Ref {
 	for _, a := range f.Volumes[volume].Attachments {
 		for name, group := range f.Groups {
 			if slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == a.Instance }) {
@@ -96,46 +97,50 @@ func (f Facts) holder(volume topology.Ref) topology.Ref {
 	return topology.Ref{}
 }
 
-// examine finds the live instance of a node, and what it lacks: it is to be in service, with its volumes attached,
-// healthy at the load balancers, and a ready node.
-func (s Status) examine(n *Node) {
-	live := s.facts.Groups[n.Group.Name].counted()
+// checkInstance finds the node's live instance and records its problems. The instance must be in service, have its etcd volumes
+// attached, be healthy at its load balancers, and be Ready in Kubernetes.
+func (s Status) checkInstance(n *Node) {
+	live := s.facts.Groups[n.Group.Name].activeInstances()
 	if len(live) != 1 {
-		n.unmet = append(n.unmet, condition.Of(condition.InstancesMiscounted, "group", n.Group, "count", len(live)))
+		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstancesMiscounted, "group", n.Group, "count", len(live)))
 		return
 	}
 	id := live[0].ID
 	instance, running := s.facts.Instances[id]
 	if !running {
-		n.unmet = append(n.unmet, condition.Of(condition.InstanceNotRunning, "instance", id))
+		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", "not running"))
 		return
 	}
 	n.Instance = id
 	n.Address = instance.Address
 	n.Launched = instance.Launched
 	n.Leaving = instance.Leaving
-	n.timed = instance.Timed
+	n.hasReadyAfterTag = instance.Timed
 	n.transfers = instance.Transfers
 	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
-		n.unmet = append(n.unmet, condition.Of(condition.InstanceNotInService, "instance", id, "state", live[0].Lifecycle, "health", live[0].Health))
+		state := fmt.Sprintf("%s and %s, not yet in service", live[0].Lifecycle, live[0].Health)
+		n.awsProblems = append(n.awsProblems, condition.Of(condition.InstanceNotInService, "instance", id, "state", state))
 	}
-	n.unattached = s.facts.volumesMissing(*n)
-	n.unmet = append(n.unmet, n.unattached...)
-	if targets := s.facts.targetsMissing(*n); n.Leaving.IsZero() {
-		n.unmet = append(n.unmet, targets...)
+	n.volumeProblems = s.facts.checkVolumes(*n)
+	n.awsProblems = append(n.awsProblems, n.volumeProblems...)
+	targets := s.facts.checkTargets(*n)
+	if n.Leaving.IsZero() {
+		n.awsProblems = append(n.awsProblems, targets...)
 	} else {
-		n.withheld = append([]condition.Condition{condition.Of(condition.InstanceGoes, "instance", id)}, targets...)
+		n.removalEffects = append([]condition.Condition{condition.Of(condition.InstanceGoes, "instance", id)}, targets...)
 	}
-	if s.joined != nil {
-		n.joined, n.unjoined = s.joined[id], s.nodeMissing(id)
+	if s.kubeNodes != nil {
+		n.kubeNode = s.kubeNodes[id]
+		n.kubeProblem = s.checkKubeNode(id)
 	}
 }
 
-func (s Status) nodeMissing(instance string) condition.Condition {
-	node, joined := s.joined[instance]
+// checkKubeNode returns why the instance is not a Ready node in Kubernetes, or the zero condition if it is one.
+func (s Status) checkKubeNode(instance string) condition.Condition {
+	node, joined := s.kubeNodes[instance]
 	switch {
-	case s.silent != "":
-		return condition.Of(condition.KubernetesSilent, "why", s.silent)
+	case s.kubeError != "":
+		return condition.Of(condition.KubernetesSilent, "why", s.kubeError)
 	case !joined:
 		return condition.Of(condition.NodeNotJoined, "instance", instance)
 	case !node.Ready:
@@ -144,7 +149,9 @@ func (s Status) nodeMissing(instance string) condition.Condition {
 	return condition.Condition{}
 }
 
-func (f Facts) volumesMissing(n Node) []condition.Condition {
+// checkVolumes returns a condition for each etcd volume that is missing or not attached to the node's instance. It also sets
+// Attached on the node's members.
+func (f Facts) checkVolumes(n Node) []condition.Condition {
 	var missing []condition.Condition
 	for i, m := range n.Members {
 		volume, found := f.Volumes[m.Volume]
@@ -160,18 +167,19 @@ func (f Facts) volumesMissing(n Node) []condition.Condition {
 	return missing
 }
 
-func (f Facts) targetsMissing(n Node) []condition.Condition {
+// checkTargets returns a condition for each load balancer at which the node's instance is not healthy.
+func (f Facts) checkTargets(n Node) []condition.Condition {
 	var missing []condition.Condition
 	for _, ref := range balancersOf(n.wanted) {
 		if state := cmp.Or(f.Targets[ref][n.Instance], "not registered"); state != TargetHealthy {
-			missing = append(missing, condition.Of(condition.InstanceUnhealthyAt, "instance", n.Instance, "state", state, "balancer", ref))
+			missing = append(missing, condition.Of(condition.InstanceNotInService, "instance", n.Instance, "state", fmt.Sprintf("%s at %s", state, ref)))
 		}
 	}
 	return missing
 }
 
-// balancersOf are the load balancers through which clients reach a control-plane node: target groups, and the cluster's
-// own Classic load balancers. Foreign ones say nothing of the API.
+// balancersOf returns the load balancers through which clients reach a group: the cluster's own target groups and Classic load
+// balancers. External ones say nothing about the API, and are only used if there is no other.
 func balancersOf(group topology.AutoScalingGroup) []topology.Ref {
 	classics := slices.DeleteFunc(topology.SortRefs(group.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
 	targets := slices.DeleteFunc(slices.Clone(group.TargetGroups), func(ref topology.Ref) bool { return ref.Kind == topology.KindGiven })
@@ -181,33 +189,35 @@ func balancersOf(group topology.AutoScalingGroup) []topology.Ref {
 	return slices.Concat(targets, classics)
 }
 
-// weigh says of each load balancer what it does with each node, and who would be left there.
-func (s Status) weigh() {
+// setBalancerStates fills in Node.Balancers: the state of each node at its load balancers, and how many other targets are
+// healthy.
+func (s Status) setBalancerStates() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		for _, ref := range balancersOf(n.wanted) {
 			state := s.facts.Targets[ref][n.Instance]
-			seen := rollout.Balancer{Name: ref.String(), State: rollout.Registered, Serves: state == TargetHealthy, Others: s.othersAt(ref, *n)}
+			balancer := rollout.Balancer{Name: ref.String(), State: rollout.Registered, Serves: state == TargetHealthy, Others: s.countOtherHealthyTargets(ref, *n)}
 			switch state {
 			case "":
-				seen.State = rollout.Out
+				balancer.State = rollout.Out
 			case TargetDraining, TargetUnhealthyDraining:
-				seen.State = rollout.Draining
-			case TargetHealthy, TargetUnhealthy: // and whatever else is not known to be over
+				balancer.State = rollout.Draining
+			case TargetHealthy, TargetUnhealthy: // these and all other states count as registered
 			}
-			n.Balancers = append(n.Balancers, seen)
+			n.Balancers = append(n.Balancers, balancer)
 		}
 	}
 }
 
-// othersAt counts the nodes that serve clients there and would still do so without n's zone. Where the whole control
-// plane is in one zone, that promise cannot be made, and any other node counts.
-func (s Status) othersAt(ref topology.Ref, n Node) int {
-	elsewhere := slices.ContainsFunc(s.Nodes, func(other Node) bool { return other.Zone != n.Zone })
+// countOtherHealthyTargets counts the healthy control-plane targets of a load balancer outside n's zone. If the whole control
+// plane is in one zone, it counts those of all other nodes.
+func (s Status) countOtherHealthyTargets(ref topology.Ref, n Node) int {
+	multiZone := slices.ContainsFunc(s.Nodes, func(other Node) bool { return other.Zone != n.Zone })
 	count := 0
 	for id, state := range s.facts.Targets[ref] {
-		instance, ours := s.facts.Instances[id]
-		if state == TargetHealthy && ours && id != n.Instance && (!elsewhere || instance.Zone != n.Zone) {
+		instance, isControlPlane := s.facts.Instances[id]
+		isIndependent := id != n.Instance && (!multiZone || instance.Zone != n.Zone)
+		if state == TargetHealthy && isControlPlane && isIndependent {
 			count++
 		}
 	}

@@ -11,42 +11,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// MayGo is the gate: may the instance of this group be taken out now? Any other node that is not ready stops it, in its own
-// zone too; then both etcd clusters must agree.
+// MayGo is the quorum gate. It decides whether the instance of a group may be taken out of service now. Every other
+// control-plane node must be ready, including those in the same zone, and the quorum rules of every etcd cluster must agree.
 func (s Status) MayGo(group topology.Ref) quorum.Verdict {
-	mine := s.node(group) // before all others, whose order says nothing
+	candidate := s.findNode(group)
 	var inProgress []string
 	for _, n := range s.Nodes {
-		if n.Group != group && !n.Ready() && !s.onlyUnjoined(n, mine) {
-			if n.Zone == mine.Zone {
+		if n.Group != group && !n.Ready() && !s.canIgnoreNotReady(n, candidate) {
+			if n.Zone == candidate.Zone {
 				return quorum.Verdict{Answer: quorum.Wait, Reason: condition.Of(condition.ZoneNotRecovered, "zone", n.Zone, "why", n.NotReady[0])}
 			}
 			inProgress = append(inProgress, n.Zone)
 		}
 	}
-	if len(mine.Members) == 0 {
+	if len(candidate.Members) == 0 {
 		return quorum.Verdict{Answer: quorum.Refuse, Reason: condition.Of(condition.EtcdVolumeUnknown, "group", group)}
 	}
 	verdicts := make([]quorum.Verdict, 0, len(s.Etcd))
 	for _, r := range s.Etcd {
 		r.InProgress = inProgress
-		verdicts = append(verdicts, quorum.Decide(r.Cluster, func(m quorum.Member) bool { return mine.carries(r.Name, m.Name) }))
+		verdicts = append(verdicts, quorum.Decide(r.Cluster, func(m quorum.Member) bool { return candidate.hostsMember(r.Name, m.Name) }))
 	}
 	verdict := quorum.All(verdicts...)
-	if verdict.Answer != quorum.Proceed && s.alone(mine) {
-		return s.downtime(verdict, mine)
+	if verdict.Answer != quorum.Proceed && s.isOnlyNode(candidate) {
+		return s.applyDowntimePolicy(verdict, candidate)
 	}
-	if reason := s.upgrading(); verdict.Answer == quorum.Proceed && reason.Code != "" {
+	if reason := s.etcdUpgradeInProgress(); verdict.Answer == quorum.Proceed && reason.Code != "" {
 		verdict.Answer = quorum.Wait
 		verdict.Reason = reason
 	}
-	return s.explained(verdict, group)
+	return s.addCause(verdict, group)
 }
 
-// upgrading is set while etcd-manager restarts one member after the other with another version. It begins that when a node has
-// booted, and goes on only while all members are healthy. After that node's limit it is taken to be stuck: an old node may lack the
-// new etcd, and then only its replacement helps.
-func (s Status) upgrading() condition.Condition {
+// etcdUpgradeInProgress returns a condition while etcd-manager restarts the members one by one with another etcd version.
+// etcd-manager begins that when a node has booted, and continues only while all members are healthy.
+//
+// After the newest node's recovery limit the upgrade counts as stuck, and no longer blocks: an old node may lack the new etcd
+// binary, and then only its replacement helps.
+func (s Status) etcdUpgradeInProgress() condition.Condition {
 	var until time.Time
 	for _, n := range s.Nodes {
 		if end := n.Launched.Add(s.rolling[n.Group].RecoveryLimit()); end.After(until) {
@@ -62,27 +64,30 @@ func (s Status) upgrading() condition.Condition {
 	return condition.Condition{}
 }
 
-// onlyUnjoined reports that another node lacks nothing but its being ready in Kubernetes, while mine is unhealthy: etcd and
-// the load balancers do not need that, and my instance may be why Kubernetes does not answer.
-func (s Status) onlyUnjoined(other, mine Node) bool {
-	unhealthy := len(mine.Faults) > 0 || mine.isNotReadyInKubernetes()
-	return len(other.Missing)+len(s.membersMissing(other)) == 0 && unhealthy
+// canIgnoreNotReady reports whether another node that is not ready should not block the removal of the candidate. That is so if
+// the other node's only problem is in Kubernetes, and the candidate is unhealthy. etcd and the load balancers do not depend on
+// Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
+func (s Status) canIgnoreNotReady(other, candidate Node) bool {
+	unhealthy := len(candidate.Faults) > 0 || candidate.isNotReadyInKubernetes()
+	return len(other.Missing)+len(s.memberProblems(other)) == 0 && unhealthy
 }
 
-// alone reports that the node carries all there is of every etcd cluster: it is the only one.
-func (s Status) alone(n Node) bool {
+// isOnlyNode reports whether n is the only control-plane node, and hosts the only member of every etcd cluster.
+func (s Status) isOnlyNode(n Node) bool {
 	for _, r := range s.Etcd {
-		if len(r.Members) != 1 || !n.carries(r.Name, r.Members[0].Name) {
+		if len(r.Members) != 1 || !n.hostsMember(r.Name, r.Members[0].Name) {
 			return false
 		}
 	}
 	return len(s.Nodes) == 1 && len(s.Etcd) > 0
 }
 
-// downtime is the one place where the rules of quorum are overruled. An etcd cluster of one member never has a majority
-// without it, so such a node could not be replaced at all; its manifest may say that the cluster can be away meanwhile.
-// What it holds is on its volume, and in a snapshot that was taken before.
-func (s Status) downtime(strict quorum.Verdict, n Node) quorum.Verdict {
+// applyDowntimePolicy returns the verdict for the only control-plane node: proceed if its manifest allows downtime, and
+// otherwise refuse.
+//
+// This is the only place where the gate overrides the quorum rules. A single-member etcd cluster has no majority without that
+// member, so the node could never be replaced. Its data is safe on its volume, and in a snapshot taken beforehand.
+func (s Status) applyDowntimePolicy(strict quorum.Verdict, n Node) quorum.Verdict {
 	verdict := strict
 	if s.rolling[n.Group].AllowDowntime {
 		verdict.Answer = quorum.Proceed
@@ -94,35 +99,36 @@ func (s Status) downtime(strict quorum.Verdict, n Node) quorum.Verdict {
 	return verdict
 }
 
-// explained adds what is missing in the zone that a verdict waits for: "in progress" alone does not help an operator who checks
-// a status at night.
-func (s Status) explained(v quorum.Verdict, group topology.Ref) quorum.Verdict {
+// addCause adds the first problem of another unready node to a verdict that blocks. "In progress" alone does not tell an
+// operator what to check.
+func (s Status) addCause(v quorum.Verdict, group topology.Ref) quorum.Verdict {
 	if v.Answer == quorum.Proceed {
 		return v
 	}
-	other, found := s.unready(group)
+	other, found := s.findUnreadyNode(group)
 	if !found {
 		return v
 	}
-	if cause := other.Zone + ": " + other.NotReady[0].String(); v.Reason.Code == condition.ZoneInProgress {
-		v.Reason = v.Reason.Prefix(cause + "; ") // a commit status is cut at its end
+	cause := other.Zone + ": " + other.NotReady[0].String()
+	if v.Reason.Code == condition.ZoneInProgress {
+		v.Reason = v.Reason.Prefix(cause + "; ") // first, because a long commit status is truncated
 	} else {
 		v.Reason = v.Reason.Suffix(" (" + cause + ")")
 	}
 	return v
 }
 
-// unready is the first node besides that of the group that is not ready.
-func (s Status) unready(besides topology.Ref) (Node, bool) {
-	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Group != besides && !n.Ready() })
+// findUnreadyNode returns the first node that is not ready, ignoring the given group.
+func (s Status) findUnreadyNode(except topology.Ref) (Node, bool) {
+	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Group != except && !n.Ready() })
 	if i < 0 {
 		return Node{}, false
 	}
 	return s.Nodes[i], true
 }
 
-// otherBroken says which other node is unhealthy, and of what.
-func (s Status) otherBroken(group topology.Ref) string {
+// describeOtherFault returns the zone and first fault of a node outside the given group, or "" if no such node has a fault.
+func (s Status) describeOtherFault(group topology.Ref) string {
 	for _, n := range s.Nodes {
 		if n.Group != group && len(n.Faults) > 0 {
 			return n.Zone + ": " + n.Faults[0].String()
@@ -131,26 +137,26 @@ func (s Status) otherBroken(group topology.Ref) string {
 	return ""
 }
 
-// WorkersWait is what keeps other groups from rolling: they follow when the whole control plane has recovered.
+// WorkersWait returns a [*condition.WaitError] until the whole control plane is ready. Worker groups roll only after that.
 func (s Status) WorkersWait(now time.Time) error {
 	if s.ReadOnly() {
 		return condition.Wait(condition.Of(condition.EtcdReadOnly))
 	}
-	n, found := s.unready(topology.Ref{})
+	n, found := s.findUnreadyNode(topology.Ref{})
 	if !found {
 		return nil
 	}
-	return condition.Wait(s.lasts(condition.Of(condition.WorkersFollow, "zone", n.Zone, "why", n.NotReady[0]), n, now))
+	return condition.Wait(s.addTiming(condition.Of(condition.WorkersFollow, "zone", n.Zone, "why", n.NotReady[0]), n, now))
 }
 
-// Recovering are the nodes that are not ready, each with all that it lacks and for how long it has been trying.
+// Recovering returns a condition for each node that is not ready, with all its problems and the age of its instance.
 func (s Status) Recovering(now time.Time) []condition.Condition {
 	var reasons []condition.Condition
 	for _, n := range s.Nodes {
 		if n.Ready() {
 			continue
 		}
-		since := "" // or AWS's clock is not ours
+		since := "" // stays empty if the launch time is unknown, or in the future because of clock skew
 		if !n.Launched.IsZero() && !now.Before(n.Launched) {
 			since = " for " + printable.Duration(now.Sub(n.Launched))
 		}
@@ -159,26 +165,26 @@ func (s Status) Recovering(now time.Time) []condition.Condition {
 	return reasons
 }
 
-// waitsFor adds to a wait what is known of the other node that a group waits for: since when, and how long it may take.
-func (s Status) waitsFor(reason condition.Condition, group topology.Ref, now time.Time) condition.Condition {
-	if other, found := s.unready(group); found {
-		return s.lasts(reason, other, now)
+// addOtherNodeTiming adds to a wait reason how long the first other unready node has been recovering, and how long it may take.
+func (s Status) addOtherNodeTiming(reason condition.Condition, group topology.Ref, now time.Time) condition.Condition {
+	if other, found := s.findUnreadyNode(group); found {
+		return s.addTiming(reason, other, now)
 	}
 	return reason
 }
 
-// lasts says how long an instance has been coming, and how long it may.
-func (s Status) lasts(reason condition.Condition, n Node, now time.Time) condition.Condition {
+// addTiming adds to a reason how long the node has been draining or booting, and the time limit for booting.
+func (s Status) addTiming(reason condition.Condition, n Node, now time.Time) condition.Condition {
 	if n.Launched.IsZero() || now.Before(n.Launched) {
 		return reason
 	}
-	if !n.Leaving.IsZero() { // it may be drained for as long as its group allows
+	if !n.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
 		return reason.Begun(n.Leaving).Suffix(", for " + printable.Duration(now.Sub(n.Leaving)))
 	}
-	lasted := now.Sub(n.Launched).Round(time.Second)
+	elapsed := now.Sub(n.Launched).Round(time.Second)
 	limit := s.rolling[n.Group].RecoveryLimit()
-	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(lasted))
-	if lasted <= limit {
+	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
+	if elapsed <= limit {
 		return reason.Suffix(" of at most " + printable.Duration(limit))
 	}
 	return reason

@@ -39,7 +39,7 @@ func TestMayThisControlPlaneNodeGo(t *testing.T) {
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
 			group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-" + tc.group}
-			tc.status.conclude()
+			tc.status.deriveReadiness()
 			for _, order := range []string{"from the first zone", "from the last"} {
 				got := tc.status.MayGo(group)
 				if got.Answer != tc.answer || !strings.Contains(got.Reason.String(), tc.sentence) {
@@ -54,7 +54,7 @@ func TestMayThisControlPlaneNodeGo(t *testing.T) {
 func TestAControlPlaneNodeWithoutAMemberNeverGoes(t *testing.T) {
 	s := plane("1a", "1b", "1c")
 	s.Nodes[0].Members = nil
-	s.conclude()
+	s.deriveReadiness()
 	if got := s.MayGo(s.Nodes[0].Group); got.Answer != quorum.Refuse {
 		t.Errorf("%s: %s", got.Answer, got.Reason)
 	}
@@ -81,7 +81,7 @@ func TestOneZoneAtATimeWhateverIsObserved(t *testing.T) {
 				s.being(etcd, name, members[i][etcd])
 			}
 		}
-		s.conclude()
+		s.deriveReadiness()
 		for i, name := range names {
 			tried++
 			if s.MayGo(s.Nodes[i].Group).Answer != quorum.Proceed {
@@ -105,7 +105,7 @@ func TestOneZoneAtATimeWhateverIsObserved(t *testing.T) {
 
 func TestEtcdClustersAreGatheredFromTheInstances(t *testing.T) {
 	s := plane("1a", "1b", "1c")
-	clusters := s.members()
+	clusters := s.buildProbeTargets()
 	var lines []string
 	for _, c := range clusters {
 		for _, m := range c.Members {

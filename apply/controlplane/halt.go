@@ -15,25 +15,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Groups has the calls by which a roll or a repair changes an Auto Scaling group, also one of workers.
+// Groups has the calls with which a rollout or a repair changes an Auto Scaling group, of the control plane or of workers.
 type Groups interface {
-	// Group is the group as it is now.
+	// Group returns the current state of the named group.
 	Group(ctx context.Context, name string) (Group, error)
-	// Mark writes a mark on a group, and Unmark takes marks away. Its instances do not get them.
+	// Mark writes a mark as a tag on a group, and Unmark removes such tags. The tags are not propagated to instances.
 	Mark(ctx context.Context, group, key string, value repair.Mark) error
 	Unmark(ctx context.Context, group string, keys []string) error
-	// KeepBootFiles saves what the group boots from until now, so that it can go back to that version.
+	// KeepBootFiles saves the group's current boot files, so that it can roll back to that launch template version.
 	KeepBootFiles(ctx context.Context, group topology.Ref, version string) error
-	// Settle writes the settings of a group, and pins it to the wanted template.
+	// Settle writes the group's desired settings, and pins it to the desired launch template.
 	Settle(ctx context.Context, group topology.AutoScalingGroup) error
-	// StepBack pins a group to the version that worked.
+	// StepBack pins a group to the last launch template version that worked.
 	StepBack(ctx context.Context, group, version string) error
-	// ImageOf is the AMI of a template version; empty if that is not known.
+	// ImageOf returns the AMI of a launch template version; empty if it is unknown.
 	ImageOf(ctx context.Context, template topology.Ref, version string) (string, error)
 }
 
-// Begin comes before everything that a roll does to a group. It returns an error while the cluster is halted or paused, or
-// an irreversible rollout is not confirmed. Otherwise it writes down which template version the group used until now.
+// Begin must be called before a rollout changes a group. It returns an error while the cluster is halted or paused, or if an
+// irreversible rollout is not confirmed. Otherwise it records the group's current launch template version for a rollback.
 func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error {
 	if err := r.MayRoll(); err != nil {
 		return err
@@ -41,7 +41,8 @@ func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error 
 	return r.BeginDespiteHalt(ctx, group)
 }
 
-// BeginDespiteHalt is [Run.Begin] for a group that only gets its template now.
+// BeginDespiteHalt is [Run.Begin] without the check for a halt. It is for a group that gets its launch template now, but does
+// not replace instances yet.
 func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGroup) error {
 	if !r.Plan.Change(group.Ref()).MovesPin() && group.Role != topology.ControlPlane {
 		return nil
@@ -51,7 +52,7 @@ func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGr
 		return err
 	}
 	marks := r.ReadMarks(group.Ref(), live.Marks)
-	if r.waitsForPause(group, marks) {
+	if r.isBlockedByPause(group, marks) {
 		return r.Pausing()
 	}
 	if !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && marks.From.Set() {
@@ -60,13 +61,13 @@ func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGr
 	return r.recordRollout(ctx, group, live.Pinned, marks.From)
 }
 
-// MayRoll is an error while nothing rolls in this run. A halt of a group that could not be checked counts by what the plan
-// was made from.
+// MayRoll returns a [*condition.WaitError] if no rollout may proceed in this run. It also reads the halt marks from planning, so
+// that a halt counts even if its group could not be observed.
 func (r *Run) MayRoll() error {
 	reason := r.haltReason
 	for _, group := range slices.SortedFunc(maps.Keys(r.Marks), topology.CompareRefs) {
 		if halt := r.ReadMarks(group, r.Marks[group]).Halt; reason.Code == "" && halt.Set() {
-			reason = condition.Of(condition.RollHaltedBefore, "group", group, "confirm", RetryHalt(r.Confirmations, group, halt).ID)
+			reason = condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(r.Confirmations, group, halt).ID)
 		}
 	}
 	if reason.Code == "" {
@@ -75,31 +76,32 @@ func (r *Run) MayRoll() error {
 	return &condition.WaitError{Reason: reason, Idle: true}
 }
 
-// Halted reports that only an author can resume rolls.
+// Halted reports whether a rollout has halted, so that only an author can resume rollouts.
 func (r *Run) Halted() bool { return r.halted }
 
-func (r *Run) hold(reason condition.Condition) {
+// blockRollouts stops all rollouts for the rest of this run. The first reason is kept.
+func (r *Run) blockRollouts(reason condition.Condition) {
 	if r.haltReason.Code == "" {
 		r.haltReason = reason
 	}
 }
 
-// holdFor remembers for the steps of this run what was found about a group.
-func (r *Run) holdFor(j Judgement) {
+// blockRolloutsIfHalted stops all rollouts for the rest of this run if the group has halted, or is about to.
+func (r *Run) blockRolloutsIfHalted(j Judgement) {
 	switch {
 	case j.Advice.Verb == repair.Halt:
-		r.hold(j.Advice.Reason)
+		r.blockRollouts(j.Advice.Reason)
 	case j.Facts.Marks.Halt.Set():
-		r.hold(j.Advice.Reason)
+		r.blockRollouts(j.Advice.Reason)
 		r.halted = true
 	}
 }
 
-// maxHaltAddons fit into a tag beside the rest of the mark.
+// maxHaltAddons is how many addon hashes fit into the halt tag beside its other fields.
 const maxHaltAddons = 16
 
-// halt writes the mark; everything else follows from it.
-func (r *Run) halt(ctx context.Context, j Judgement) error {
+// writeHaltMark tags the group as halted. The rollback and the block on other rollouts both follow from that tag.
+func (r *Run) writeHaltMark(ctx context.Context, j Judgement) error {
 	image, err := r.Writer.ImageOf(ctx, j.Group.LaunchTemplate, j.Facts.Pinned)
 	if err != nil {
 		return err
@@ -112,7 +114,8 @@ func (r *Run) halt(ctx context.Context, j Judgement) error {
 	return r.Writer.Mark(ctx, j.Group.Name, topology.TagHalted, mark)
 }
 
-// ReadMarks leaves out a halt that has ended, and the repairs of other manifests: a commit may have fixed their cause.
+// ReadMarks parses the marks in a group's tags. It drops a halt that has ended. It also drops the record of terminations if the
+// manifests have changed since, because a commit may have fixed their cause.
 func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
 	marks := repair.Read(tags)
 	if marks.Halt == in.EndedHalts[group] {
@@ -124,7 +127,7 @@ func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
 	return marks
 }
 
-// RetryHalt is the request that ends a halt although nothing that failed has changed.
+// RetryHalt returns the confirmation request that ends a halt without a change to the manifests.
 func RetryHalt(scope confirm.Scope, group topology.Ref, halt repair.Mark) confirm.Request {
 	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group, halt.Digest, halt.At.Unix())
 }
@@ -146,7 +149,7 @@ func HasFix(want topology.Topology, group topology.Ref, halt repair.Mark) bool {
 	return slices.ContainsFunc(strings.Split(halt.Addons, ","), func(hash string) bool { return !slices.Contains(wantedAddons, hash) })
 }
 
-// hashAddons has a short hash of each named addon with its content.
+// hashAddons returns a comma-separated list with a short hash of the name and content of each named addon.
 func hashAddons(t topology.Topology, names []string) string {
 	contents := diff.AddonHashes(t)
 	var hashes []string
@@ -158,40 +161,40 @@ func hashAddons(t topology.Topology, names []string) string {
 	return strings.Join(hashes, ",")
 }
 
-// Pausing is what a step waits for while the cluster is paused.
+// Pausing returns the [*condition.WaitError] for a step that is blocked because the cluster is paused.
 func (r *Run) Pausing() error {
 	return &condition.WaitError{Reason: r.Paused, Idle: true}
 }
 
-// waitsForPause reports that the cluster is paused, and the roll of the group has not begun. One that has goes on until the
-// group is whole; the instances of workers, until none is half-way.
-func (r *Run) waitsForPause(group topology.AutoScalingGroup, marks repair.Marks) bool {
+// isBlockedByPause reports whether the cluster is paused and the group's rollout has not begun. A rollout that has begun
+// continues until the control-plane node is replaced, or until no worker is partly removed.
+func (r *Run) isBlockedByPause(group topology.AutoScalingGroup, marks repair.Marks) bool {
 	if r.Paused.Code == "" {
 		return false
 	}
-	if marks.From.Set() { // another template, or the end of the successor, would be the roll of a later commit
-		old, _ := r.old(group.Ref())
+	if marks.From.Set() { // a new template, or replacing the new instance, would be a later commit's rollout
+		old, _ := r.outdatedInstance(group.Ref())
 		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).MovesPin() || old.Launched.After(marks.From.At))
 	}
 	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).MovesPin()
 }
 
-// haltedOrPaused is why nothing of the group may be replaced now, because the cluster is halted, or paused before the roll of the
-// group began.
-func (p *replacement) haltedOrPaused() error {
-	if err := p.MayRoll(); err != nil || p.mine.Group.IsZero() {
+// checkHaltAndPause returns a [*condition.WaitError] if the node may not be replaced now: the cluster is halted, or it was
+// paused before the group's rollout began, or the node was set aside during the pause.
+func (p *replacement) checkHaltAndPause() error {
+	if err := p.MayRoll(); err != nil || p.node.Group.IsZero() {
 		return err
 	}
-	setAside := p.Paused.Code != "" && p.mine.joined.SetAside && !p.facts.Leaving
-	if setAside || p.waitsForPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
+	setAside := p.Paused.Code != "" && p.node.kubeNode.SetAside && !p.facts.Leaving
+	if setAside || p.isBlockedByPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
 		return p.Pausing()
 	}
 	return nil
 }
 
-// rolls reports that a roll that may go on is about to replace the instances of the group anyway.
-func (r *Run) rolls(group topology.AutoScalingGroup, marks repair.Marks) bool {
-	halts := marks.Halt.Set() || r.MayRoll() != nil
+// isAboutToRoll reports whether the plan replaces the group's instances, and neither a halt nor a pause blocks that.
+func (r *Run) isAboutToRoll(group topology.AutoScalingGroup, marks repair.Marks) bool {
+	halted := marks.Halt.Set() || r.MayRoll() != nil
 	replaces := r.Plan.Change(group.Ref()).Effect == diff.Roll || r.Plan.ReplacesMembersOf(group.Ref())
-	return replaces && !halts && !r.waitsForPause(group, marks)
+	return replaces && !halted && !r.isBlockedByPause(group, marks)
 }

@@ -143,9 +143,9 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 		"a pause stops a new template":              {role: topology.Worker, newTemplate: true, paused: "freeze", waits: condition.Paused},
 		"a pause stops any control-plane roll":      {role: topology.ControlPlane, paused: "freeze", waits: condition.Paused},
 		"a pause lets a begun roll finish":          {role: topology.ControlPlane, paused: "freeze", from: "7", wantFrom: "7"},
-		"a halt elsewhere stops workers":            {role: topology.Worker, haltedAt: "first", waits: condition.RollHaltedBefore},
-		"a halt stops a begun roll too":             {role: topology.ControlPlane, haltedAt: "first", from: "7", wantFrom: "7", waits: condition.RollHaltedBefore},
-		"a halt of another commit stops it too":     {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", waits: condition.RollHaltedBefore},
+		"a halt elsewhere stops workers":            {role: topology.Worker, haltedAt: "first", waits: condition.RollStillHalted},
+		"a halt stops a begun roll too":             {role: topology.ControlPlane, haltedAt: "first", from: "7", wantFrom: "7", waits: condition.RollStillHalted},
+		"a halt of another commit stops it too":     {role: topology.ControlPlane, newTemplate: true, haltedAt: "older", waits: condition.RollStillHalted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t, "1")

@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// PrepareIrreversible comes before the state store is written. If the plan has an irreversible step that has not begun, it has
-// the commit confirmed, and returns the error of [Input.ConfirmCommit].
+// PrepareIrreversible must be called before the state store is written. If the plan has an irreversible step that has not begun,
+// it calls [Input.ConfirmCommit] and returns its error.
 //
-// A new version of etcd is in the store before the first node is replaced, so later plans do not show it. The instances
-// are tagged with the versions that they were launched for, and that makes their replacement irreversible.
+// A new etcd version reaches the state store before the first node is replaced, so later plans no longer show the change. Each
+// instance is therefore tagged with the etcd versions that it was launched for, which marks its replacement as irreversible.
 func (r *Run) PrepareIrreversible(ctx context.Context) error {
 	changesEtcd := slices.ContainsFunc(r.Plan.Changes, disruption.ChangesEtcdVersion)
 	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.MovesPin() }
@@ -40,7 +40,7 @@ func (r *Run) confirmCommit(ctx context.Context) error {
 	return r.ConfirmCommit(ctx)
 }
 
-// initialStatus is the control plane before the first step, or now if that could not be observed.
+// initialStatus returns the status from before the first step. If there is none, it observes the control plane now.
 func (r *Run) initialStatus(ctx context.Context) (Status, error) {
 	if r.seen != nil {
 		return *r.seen, nil
@@ -58,7 +58,7 @@ func (r *Run) isIrreversible(ctx context.Context, group topology.AutoScalingGrou
 		return true, nil
 	}
 	s, err := r.initialStatus(ctx)
-	launchedFor := s.facts.Instances[s.node(group.Ref()).Instance].EtcdVersions
+	launchedFor := s.facts.Instances[s.findNode(group.Ref()).Instance].EtcdVersions
 	return launchedFor != "" && launchedFor != disruption.EtcdVersions(r.Want), err
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Leadership moves between members of etcd; [etcdclient.Prober] moves it.
+// Leadership transfers leadership between etcd members. [etcdclient.Prober] implements it.
 type Leadership interface {
 	// TransferLeadership moves leadership away from the member, if it has it, to a healthy one that has caught up. attempt
 	// counts from 0, and each one tries another member.
@@ -27,9 +27,9 @@ type Leadership interface {
 const (
 	// maxTransferAttempts lets each of the other two members of a usual cluster be tried twice.
 	maxTransferAttempts = 4
-	// transferBackoff follows the first attempt, and doubles with each further one.
+	// transferBackoff is the wait after the first attempt. It doubles with each further attempt.
 	transferBackoff = 15 * time.Second
-	// maxTagValue is EC2's limit, in characters.
+	// maxTagValue is the maximum length of an EC2 tag value, in characters.
 	maxTagValue = 256
 )
 
@@ -38,11 +38,11 @@ type TransferAttempts struct {
 	Count int
 	// Last is when the last attempt was made.
 	Last time.Time
-	// Error is that of the last attempt; empty if it had none.
+	// Error is the error of the last attempt; empty if it had none.
 	Error string
 }
 
-// String is the tag's value. A long error is cut.
+// String returns the tag value, truncated to the length that EC2 allows.
 func (t TransferAttempts) String() string {
 	return printable.Shorten(fmt.Sprintf("count=%d at=%s error=%s", t.Count, t.Last.UTC().Format(time.RFC3339), t.Error), maxTagValue)
 }
@@ -62,13 +62,15 @@ func ParseTransferAttempts(value string) TransferAttempts {
 	return t
 }
 
-// RetryTransfer is the request that starts the attempts over. stuck is false while there are attempts left.
+// RetryTransfer returns the confirmation request that resets the leadership transfer attempts. stuck reports that all attempts
+// are used up.
 func (n Node) RetryTransfer(scope confirm.Scope) (request confirm.Request, stuck bool) {
 	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, n.transfers.Last.Unix())
 	return request, n.transfers.Count >= maxTransferAttempts
 }
 
-// transferAttempts start over if a retry is confirmed, and the manifests may proceed.
+// transferAttempts returns the attempts made for the node. Used-up attempts are reset if a retry is confirmed and the cluster is
+// not paused.
 func (r *Run) transferAttempts(n Node) TransferAttempts {
 	if retry, stuck := n.RetryTransfer(r.Confirmations); stuck && retry.Confirmed && r.Paused.Code == "" {
 		return TransferAttempts{}
@@ -76,7 +78,8 @@ func (r *Run) transferAttempts(n Node) TransferAttempts {
 	return n.transfers
 }
 
-// transferState says whether leadership may be moved off a node now. It is zero for a node that leads nothing.
+// transferState returns the backoff or failure that prevents another leadership transfer. It is zero if an attempt may be made
+// now, or if the node leads no etcd cluster.
 func (r *Run) transferState(n Node) rollout.Transfer {
 	attempts := r.transferAttempts(n)
 	led := strings.Join(n.Leads(), " and ")
@@ -104,8 +107,8 @@ func transferFailed(etcd string, attempt int, why string) condition.Condition {
 // transferLeadership moves leadership of every etcd cluster away from the node. An attempt is recorded before it is made, so
 // that it counts even if this process dies.
 func (p *replacement) transferLeadership(ctx context.Context) error {
-	before := p.transferAttempts(p.mine).Count
-	attempts := TransferAttempts{Count: before + 1, Last: p.Now()}
+	previous := p.transferAttempts(p.node).Count
+	attempts := TransferAttempts{Count: previous + 1, Last: p.Now()}
 	record := func() error {
 		if !p.facts.Leads || p.facts.Downtime {
 			return nil // there is nothing to transfer, unless an election has just happened
@@ -116,12 +119,12 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 	if err := record(); err != nil {
 		return err
 	}
-	for _, m := range p.mine.Members {
-		i := slices.IndexFunc(p.status.asked, func(c etcdclient.Cluster) bool { return c.Name == m.Etcd })
-		if i < 0 || len(p.status.asked[i].Members) == 1 {
+	for _, m := range p.node.Members {
+		i := slices.IndexFunc(p.status.probeTargets, func(c etcdclient.Cluster) bool { return c.Name == m.Etcd })
+		if i < 0 || len(p.status.probeTargets[i].Members) == 1 {
 			continue
 		}
-		if err := p.Leadership.TransferLeadership(ctx, p.status.asked[i], m.Name, before); err != nil {
+		if err := p.Leadership.TransferLeadership(ctx, p.status.probeTargets[i], m.Name, previous); err != nil {
 			attempts.Error = err.Error()
 			return cmp.Or(record(), condition.Wait(transferFailed(m.Etcd, attempts.Count, attempts.Error)))
 		}
@@ -129,12 +132,13 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 	return nil
 }
 
-// clearTransferAttempts removes the attempts of a rollout that no longer replaces the node, which would count against the next one.
+// clearTransferAttempts removes the transfer attempts tag from nodes that are no longer to be replaced. The attempts would
+// otherwise count against the next rollout.
 func (r *Run) clearTransferAttempts(ctx context.Context, s Status) (err error) {
 	for _, n := range s.Nodes {
-		_, isOld := r.old(n.Group)
-		goes := isOld || slices.Contains(r.broken, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
-		if n.transfers.Count > 0 && !goes && r.Paused.Code == "" {
+		_, isOld := r.outdatedInstance(n.Group)
+		isReplaced := isOld || slices.Contains(r.brokenGroups, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
+		if n.transfers.Count > 0 && !isReplaced && r.Paused.Code == "" {
 			err = errors.Join(err, r.Writer.UntagInstance(ctx, n.Instance, topology.TagLeadershipTransfer))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Maintainer frees space in etcd; [etcdclient.Prober] does, and documents the methods.
+// A Maintainer frees space in etcd. [etcdclient.Prober] implements it, and documents the methods.
 type Maintainer interface {
 	Compact(ctx context.Context, c etcdclient.Cluster, revision int64) (compacted bool, err error)
 	Defragment(ctx context.Context, c etcdclient.Cluster, member string) error
@@ -26,14 +26,14 @@ type Maintainer interface {
 
 // A MaintenancePolicy says which routine maintenance a run may do. The zero value allows none. NOSPACE is repaired regardless.
 type MaintenancePolicy struct {
-	// Threshold is the share of its quota, in percent, from which a fragmented database is defragmented. Zero is never, and
-	// also turns off compaction.
+	// Threshold is the size of a fragmented database, in percent of its quota, at which it is defragmented. Zero turns off both
+	// this and routine compaction.
 	Threshold int
 	// Scheduled is set while a scheduled defragmentation is due.
 	Scheduled bool
 	// Hold is why no routine defragmentation may start, such as a closed maintenance window.
 	Hold condition.Condition
-	// Quotas are those of the manifests in bytes, by etcd cluster. One that is missing has [etcdclient.DefaultQuota].
+	// Quotas are the quotas from the manifests in bytes, by etcd cluster. A missing entry means [etcdclient.DefaultQuota].
 	Quotas map[string]int64
 	// Compacted is how many bytes were in use after the last compaction, by etcd cluster, where that is known.
 	Compacted map[string]int64
@@ -66,7 +66,7 @@ const (
 // MaintenanceOperations are the values of [MaintenanceAction.Operation].
 var MaintenanceOperations = []string{opCompact, opDefragment, opDisarm}
 
-// Compacted reports that the etcd cluster was compacted.
+// Compacted reports whether this run compacted the etcd cluster.
 func (m Maintenance) Compacted(etcd string) bool {
 	return slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == opCompact && a.Etcd == etcd && !a.Failed })
 }
@@ -76,8 +76,9 @@ func (m Maintenance) Unfinished() bool {
 	return m.Postponed.Code != "" && slices.ContainsFunc(m.Actions, func(a MaintenanceAction) bool { return a.Operation == opDefragment && !a.Failed })
 }
 
-// minFree is more than a defragmentation leaves, so that a member is not due again right after one.
-const minFree = 256 << 10
+// minDefragGain is the least free space, in bytes, that is worth a defragmentation. It is more than a defragmentation leaves
+// behind, so a member is not due again right after one.
+const minDefragGain = 256 << 10
 
 // compactAgainPercent of the quota must have been written since the last compaction. Otherwise every reconcile would compact a
 // database that is nearly full of live data, and break its clients' paginated lists.
@@ -86,10 +87,12 @@ const compactAgainPercent = 3
 // isDue reports whether a member needs a routine defragmentation. etcd reuses free pages, so a few are not worth an outage.
 func (p MaintenancePolicy) isDue(s etcdclient.Size) bool {
 	overThreshold := p.Threshold > 0 && s.Percent(s.File) >= float64(p.Threshold) && s.Free() >= s.File/4
-	return s.Free() >= minFree && (overThreshold || p.Scheduled && s.Free() >= s.File/10)
+	scheduled := p.Scheduled && s.Free() >= s.File/10
+	return s.Free() >= minDefragGain && (overThreshold || scheduled)
 }
 
-// A maintenanceRun stores nothing: what is left to do follows from the sizes and alarms that etcd reports.
+// A maintenanceRun performs the etcd maintenance of one reconcile. It persists nothing: the remaining work follows from the
+// sizes and alarms that etcd reports.
 type maintenanceRun struct {
 	*Run
 	Maintenance
@@ -97,8 +100,9 @@ type maintenanceRun struct {
 	status Status
 }
 
-// Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], and makes no call
-// if nothing is due. The repairs are the alarms that were found. If anything was done, [Run.Seen] is the status after it.
+// Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], and makes no call if
+// nothing is due. repairs reports on the NOSPACE alarms that were found. Afterwards [Run.Seen] returns the status after the last
+// action.
 func (r *Run) Maintain(ctx context.Context) (done Maintenance, repairs []Repair) {
 	if r.seen == nil || r.Maintainer == nil {
 		return done, nil
@@ -114,13 +118,14 @@ func (r *Run) Maintain(ctx context.Context) (done Maintenance, repairs []Repair)
 	}
 	for _, report := range r.seen.Etcd {
 		if len(report.NoSpace) == 0 {
-			m.Postponed = firstReason(m.Postponed, m.maintain(ctx, report.Name))
+			m.Postponed = firstReason(m.Postponed, m.runRoutineMaintenance(ctx, report.Name))
 		}
 	}
 	r.seen = &m.status
 	return m.Maintenance, repairs
 }
 
+// firstReason returns the first condition that is set.
 func firstReason(reasons ...condition.Condition) condition.Condition {
 	if i := slices.IndexFunc(reasons, func(c condition.Condition) bool { return c.Code != "" }); i >= 0 {
 		return reasons[i]
@@ -128,20 +133,21 @@ func firstReason(reasons ...condition.Condition) condition.Condition {
 	return condition.Condition{}
 }
 
-// maintain does the routine maintenance of one etcd cluster, and returns what keeps it from finishing.
-func (m *maintenanceRun) maintain(ctx context.Context, etcd string) condition.Condition {
+// runRoutineMaintenance compacts and defragments one etcd cluster as needed. It returns the reason if it could not finish.
+func (m *maintenanceRun) runRoutineMaintenance(ctx context.Context, etcd string) condition.Condition {
 	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
-	size := m.status.report(etcd).Largest()
+	size := m.status.etcdReport(etcd).Largest()
 	grown := size.Percent(size.InUse-m.Policy.Compacted[etcd]) >= compactAgainPercent
 	if m.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
-		if reason := m.compact(ctx, etcd, disruption.Start); reason.Code != "" {
+		if reason := m.compactHistory(ctx, etcd, disruption.Start); reason.Code != "" {
 			return reason
 		}
 	}
 	return m.defragmentAll(ctx, etcd, disruption.Start, m.Policy.isDue, m.mayDefragment)
 }
 
-// mayDefragment is the gate for a routine defragmentation: the member's node must be allowed to go, and the control plane at rest.
+// mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
+// no rollout may be in progress, all nodes must be ready, and the quorum gate must allow the member's node to be down.
 func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition {
 	s := m.status
 	if m.Policy.Hold.Code != "" {
@@ -152,43 +158,46 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}
-	if n, found := s.unready(topology.Ref{}); found {
+	if n, found := s.findUnreadyNode(topology.Ref{}); found {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", n.Zone+": "+n.NotReady[0].String())
 	}
-	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.carries(etcd, member) })
+	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.hostsMember(etcd, member) })
 	if verdict := s.MayGo(s.Nodes[i].Group); verdict.Answer != quorum.Proceed {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 	}
 	return condition.Condition{}
 }
 
-// defragmentAll defragments each member that is due once, one at a time and the leader last. It asks the gate before each,
-// and returns what stopped it.
+// defragmentAll defragments each member that is due, one at a time and the leader last. It calls gate before each member, and
+// returns the reason if it stops early.
 func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
 	done := map[string]bool{}
 	transferred := false
 	for {
-		report := m.status.report(etcd)
+		report := m.status.etcdReport(etcd)
 		member := nextToDefragment(report, func(name string) bool { return !done[name] && due(report.Sizes[name]) })
 		if member == "" {
 			return condition.Condition{}
 		}
 		reason := gate(etcd, member)
 		if reason.Code == "" {
-			reason = m.allow(ctx, phase)
+			reason = m.checkAllowed(ctx, phase)
 		}
 		switch {
 		case reason.Code != "":
-		case m.status.old():
-			if reason = m.refresh(ctx); m.status.old() {
+		case m.status.isStale():
+			reason = m.refreshStatus(ctx)
+			if m.status.isStale() {
 				reason = firstReason(reason, condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "observing the control plane took too long"))
 			}
 		case member == report.Leader && len(report.Members) > 1 && !transferred:
 			// If this fails the leader is defragmented in place, which can cost an election.
-			_ = m.Leadership.TransferLeadership(ctx, m.status.cluster(etcd), member, 0)
-			transferred, reason = true, m.refresh(ctx)
+			_ = m.Leadership.TransferLeadership(ctx, m.status.EtcdCluster(etcd), member, 0)
+			transferred = true
+			reason = m.refreshStatus(ctx)
 		default:
-			done[member], reason = true, m.defragment(ctx, etcd, member)
+			done[member] = true
+			reason = m.defragmentMember(ctx, etcd, member)
 		}
 		if reason.Code != "" {
 			return reason
@@ -196,7 +205,7 @@ func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase d
 	}
 }
 
-// nextToDefragment is the first follower that is due, or else the leader if it is; empty if none is.
+// nextToDefragment returns the first follower that is due, or else the leader if it is due, or else "".
 func nextToDefragment(r etcdclient.Report, due func(member string) bool) (next string) {
 	for _, member := range r.Members {
 		switch {
@@ -210,36 +219,39 @@ func nextToDefragment(r etcdclient.Report, due func(member string) bool) (next s
 	return next
 }
 
-func (m *maintenanceRun) defragment(ctx context.Context, etcd, member string) condition.Condition {
+func (m *maintenanceRun) defragmentMember(ctx context.Context, etcd, member string) condition.Condition {
 	action := MaintenanceAction{Operation: opDefragment, Etcd: etcd, Member: member, Began: time.Now()}
-	size := m.status.report(etcd).Sizes[member]
+	size := m.status.etcdReport(etcd).Sizes[member]
 	action.Reason = condition.Of(condition.EtcdDefragmented, "member", member, "etcd", etcd, "size", printable.Bytes(size.File), "free", printable.Bytes(size.Free()))
-	return m.record(ctx, action, m.Maintainer.Defragment(ctx, m.status.cluster(etcd), member))
+	return m.recordAction(ctx, action, m.Maintainer.Defragment(ctx, m.status.EtcdCluster(etcd), member))
 }
 
-func (m *maintenanceRun) compact(ctx context.Context, etcd string, phase disruption.Phase) condition.Condition {
-	report := m.status.report(etcd)
-	if reason := m.allow(ctx, phase); reason.Code != "" {
+// compactHistory compacts an etcd cluster up to its current revision, on the members that answered the last probe. It returns
+// the reason if that is not possible or fails.
+func (m *maintenanceRun) compactHistory(ctx context.Context, etcd string, phase disruption.Phase) condition.Condition {
+	report := m.status.etcdReport(etcd)
+	if reason := m.checkAllowed(ctx, phase); reason.Code != "" {
 		return reason
 	}
 	if report.Leader == "" {
 		return condition.Of(condition.EtcdHealthUnknown, "etcd", etcd, "members", "its members")
 	}
-	answering := m.status.cluster(etcd)
+	answering := m.status.EtcdCluster(etcd)
 	answering.Members = slices.DeleteFunc(slices.Clone(answering.Members), func(member etcdclient.Member) bool { return report.Sizes[member.Name].File == 0 })
 	action := MaintenanceAction{Operation: opCompact, Etcd: etcd, Began: time.Now()}
 	action.Reason = condition.Of(condition.EtcdCompacted, "etcd", etcd, "revision", report.Revision)
 	compacted, err := m.Maintainer.Compact(ctx, answering, report.Revision)
 	if err == nil && !compacted {
-		return m.refresh(ctx) // an earlier compaction may only now show in the sizes
+		return m.refreshStatus(ctx) // an earlier compaction may only now show in the sizes
 	}
-	return m.record(ctx, action, err)
+	return m.recordAction(ctx, action, err)
 }
 
-// record adds an action to the result and observes the control plane again. It returns the failure of either.
-func (m *maintenanceRun) record(ctx context.Context, action MaintenanceAction, err error) (failure condition.Condition) {
+// recordAction adds an action to the result and observes the control plane again. It returns the failure of either.
+func (m *maintenanceRun) recordAction(ctx context.Context, action MaintenanceAction, err error) (failure condition.Condition) {
 	m.Changed()
-	if action.Took = time.Since(action.Began); err != nil {
+	action.Took = time.Since(action.Began)
+	if err != nil {
 		what := "etcd " + action.Etcd
 		if action.Member != "" {
 			what = fmt.Sprintf("member %s of %s", action.Member, what)
@@ -249,10 +261,10 @@ func (m *maintenanceRun) record(ctx context.Context, action MaintenanceAction, e
 		action.Reason = failure
 	}
 	m.Actions = append(m.Actions, action)
-	return firstReason(failure, m.refresh(ctx))
+	return firstReason(failure, m.refreshStatus(ctx))
 }
 
-func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
+func (m *maintenanceRun) refreshStatus(ctx context.Context) condition.Condition {
 	s, err := m.Check(ctx)
 	if err != nil {
 		return condition.Of(condition.ControlPlaneNoAnswer, "why", err)
@@ -261,31 +273,23 @@ func (m *maintenanceRun) refresh(ctx context.Context) condition.Condition {
 	return condition.Condition{}
 }
 
-// allow checks the pause, and that the service is not stopping.
-func (m *maintenanceRun) allow(ctx context.Context, phase disruption.Phase) condition.Condition {
+// checkAllowed returns a condition if the cluster is paused or the service is stopping.
+func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phase) condition.Condition {
 	if ctx.Err() != nil {
 		return condition.Of(condition.ServiceStopping)
 	}
 	return Repair{}.With(m.CheckPause.Allow(ctx, phase)).Reason
 }
 
-// report is that of an etcd cluster, or the zero one.
-func (s Status) report(etcd string) etcdclient.Report {
+// etcdReport returns the probe report of an etcd cluster, or the zero Report.
+func (s Status) etcdReport(etcd string) etcdclient.Report {
 	if i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd }); i >= 0 {
 		return s.Etcd[i]
 	}
 	return etcdclient.Report{}
 }
 
-// cluster has the addresses of the members of an etcd cluster.
-func (s Status) cluster(etcd string) etcdclient.Cluster {
-	if i := slices.IndexFunc(s.asked, func(c etcdclient.Cluster) bool { return c.Name == etcd }); i >= 0 {
-		return s.asked[i]
-	}
-	return etcdclient.Cluster{Name: etcd}
-}
-
-// wantedQuota is that of the manifests, in bytes.
+// wantedQuota returns the quota in bytes that the manifests set for an etcd cluster, or the default.
 func (p MaintenancePolicy) wantedQuota(etcd string) int64 {
 	return cmp.Or(p.Quotas[etcd], etcdclient.DefaultQuota)
 }

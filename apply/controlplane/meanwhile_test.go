@@ -27,8 +27,8 @@ func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if v := s.MayGo(groupIn("a")); v.Answer == quorum.Proceed || s.old() {
-			t.Errorf("the gate says %s; too old to act on: %t", v.Answer, s.old())
+		if v := s.MayGo(groupIn("a")); v.Answer == quorum.Proceed || s.isStale() {
+			t.Errorf("the gate says %s; too old to act on: %t", v.Answer, s.isStale())
 		}
 	})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Removal is the end of a node whose etcd members get new volumes, once the gate is open and the node is out of service.
+// A Removal is the argument of the callback of [Run.RemoveNode]. By then the quorum gate is open and the node is out of service.
 type Removal struct {
-	// Down reports that none of its members works. Then a termination that fails must not keep them from being replaced.
+	// Down reports that none of the node's etcd members works. A failed termination must then not block their replacement.
 	Down bool
 	// Confirm asks the gate again, and returns a [*condition.WaitError] unless it is open.
 	Confirm func(context.Context) error
@@ -33,11 +33,12 @@ func (r *Run) RemoveNode(ctx context.Context, group topology.AutoScalingGroup, r
 		return Result{}, err
 	}
 	p := &replacement{Run: r, group: group, remove: remove}
-	p.facts.Settled, p.facts.Zone = true, s.node(group.Ref()).Zone // the group is changed only after its instance is gone
-	p.judge(s)
+	p.facts.Settled = true // the group is changed only after its instance is gone
+	p.facts.Zone = s.findNode(group.Ref()).Zone
+	p.updateFacts(s)
 	if err := r.MayRoll(); err != nil {
 		if p.facts.Leaving {
-			err = errors.Join(r.release(ctx, p.mine), err)
+			err = errors.Join(r.returnToService(ctx, p.node), err)
 		}
 		return p.result, err
 	}
@@ -46,18 +47,19 @@ func (r *Run) RemoveNode(ctx context.Context, group topology.AutoScalingGroup, r
 			return p.result, err
 		}
 	}
-	if p.backups, err = r.Writer.Backups(ctx, s.etcds()); err != nil {
+	if p.backups, err = r.Writer.Backups(ctx, s.etcdNamesByVolumeID()); err != nil {
 		return p.result, err
 	}
-	p.facts.Backups = s.backups(p.backups, p.mine, r.Now())
-	err = p.goOn(ctx)
+	p.facts.Backups = s.backupStates(p.backups, p.node, r.Now())
+	err = p.runMoves(ctx)
 	return p.result, err
 }
 
 const (
 	gib = 1 << 30
-	// logRoom is what etcd needs beside its database: five WAL files of 64 MB, one in preparation, and raft snapshots.
-	logRoom = gib / 2
+	// walReserve is the disk space that etcd needs beside its database: five WAL files of 64 MB, one in preparation, and raft
+	// snapshots.
+	walReserve = gib / 2
 )
 
 // checkReplacement returns an error if the new member could not join, or could not hold the data.
@@ -76,7 +78,7 @@ func (r *Run) checkReplacement(s Status, group topology.Ref) error {
 				largest = max(largest, size.File)
 			}
 			// A defragmentation, or a snapshot from the leader, needs room for a second copy.
-			if least := (2*largest + logRoom + gib - 1) / gib; c.Has("sizeGiB") && int64(want.SizeGiB) < least {
+			if least := (2*largest + walReserve + gib - 1) / gib; c.Has("sizeGiB") && int64(want.SizeGiB) < least {
 				return condition.Fail(condition.Of(condition.VolumeTooSmall, "etcd", report.Name, "size", want.SizeGiB, "least", least))
 			}
 		}
@@ -84,38 +86,39 @@ func (r *Run) checkReplacement(s Status, group topology.Ref) error {
 	return nil
 }
 
-// assumeDown returns the status with the members of a node taken for unhealthy where their health is unknown, as it is in a
-// dead zone. The gate counts on none of them anyway, and each of the others must still be confirmed by a majority.
+// assumeDown returns a copy of the status in which the group's members of unknown health count as unhealthy, provided that their
+// etcd cluster has a leader. This lets a node in a dead zone be removed. It is safe because the gate does not count on those
+// members anyway, and a majority must still confirm each of the others.
 func (s Status) assumeDown(group topology.Ref) Status {
-	mine := s.node(group)
+	node := s.findNode(group)
 	s.Etcd = slices.Clone(s.Etcd)
 	s.Nodes = slices.Clone(s.Nodes)
 	for i := range s.Etcd {
 		r := &s.Etcd[i]
 		r.Members = slices.Clone(r.Members)
 		for j, m := range r.Members {
-			if m.Health == quorum.Unknown && r.Leader != "" && mine.carries(r.Name, m.Name) {
+			if m.Health == quorum.Unknown && r.Leader != "" && node.hostsMember(r.Name, m.Name) {
 				r.Members[j].Health = quorum.Unhealthy
 			}
 		}
 	}
 	for i, n := range s.Nodes {
 		if n.Group == group {
-			s.Nodes[i].Faults = s.faults(n)
+			s.Nodes[i].Faults = s.findFaults(n)
 		}
 	}
 	return s
 }
 
-// judgeRemoval adapts the facts of a rollout to a node whose members are replaced.
-func (p *replacement) judgeRemoval() {
-	works := slices.ContainsFunc(p.mine.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.Leads })
+// adjustFactsForRemoval adapts the rollout facts to a node whose etcd members get new volumes.
+func (p *replacement) adjustFactsForRemoval() {
+	works := slices.ContainsFunc(p.node.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.Leads })
 	p.facts.Down = !works
 	p.facts.Repair = p.facts.Unhealthy
 	if p.facts.Down {
 		p.facts.Transfer.Failure = condition.Condition{}
 	}
-	// While the alarm is raised etcd takes no writes, so no pod can be evicted.
+	// While the CORRUPT alarm is raised etcd rejects writes, so no pod can be evicted.
 	if slices.ContainsFunc(p.status.Etcd, func(r etcdclient.Report) bool { return len(r.Corrupt) > 0 }) {
 		p.facts.Node.Ready = false
 	}
@@ -131,14 +134,14 @@ var _ AlarmDisarmer = etcdclient.Prober{}
 // DisarmOrphanedAlarms disarms CORRUPT once the member that raised it has been removed. etcd keeps the alarm, and takes no
 // writes, until it is disarmed.
 func (r *Run) DisarmOrphanedAlarms(ctx context.Context, s Status) (repairs []Repair) {
-	disarmer, can := r.Etcd.(AlarmDisarmer)
+	disarmer, canDisarm := r.Etcd.(AlarmDisarmer)
 	for i, report := range s.Etcd {
-		if !can || !report.OrphanedAlarm {
+		if !canDisarm || !report.OrphanedAlarm {
 			continue
 		}
 		err := r.CheckPause.Allow(ctx, disruption.Repair)
 		if err == nil {
-			err = disarmer.DisarmOrphanedAlarms(ctx, s.asked[i])
+			err = disarmer.DisarmOrphanedAlarms(ctx, s.probeTargets[i])
 		}
 		done := Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.AlarmOutlivesMember, "etcd", report.Name)}, Acted: err == nil}
 		if err != nil {
@@ -149,17 +152,17 @@ func (r *Run) DisarmOrphanedAlarms(ctx context.Context, s Status) (repairs []Rep
 	return repairs
 }
 
-// standsWithout returns the zero condition if every etcd cluster has a healthy majority on other instances.
-func (s Status) standsWithout(instance string) condition.Condition {
-	var on Node
+// checkQuorumWithout returns a condition unless every etcd cluster has a healthy majority on the other instances.
+func (s Status) checkQuorumWithout(instance string) condition.Condition {
+	var node Node
 	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Instance == instance }); i >= 0 {
-		on = s.Nodes[i]
+		node = s.Nodes[i]
 	}
 	if len(s.Etcd) == 0 {
-		return condition.Of(condition.EtcdNotAsked)
+		return condition.Of(condition.EtcdNotChecked)
 	}
 	for _, r := range s.Etcd {
-		m := quorum.Decide(r.Cluster, func(m quorum.Member) bool { return on.carries(r.Name, m.Name) }).Margin
+		m := quorum.Decide(r.Cluster, func(m quorum.Member) bool { return node.hostsMember(r.Name, m.Name) }).Margin
 		if m.HealthyAfter < m.Majority {
 			return condition.Of(condition.QuorumUnproven, "etcd", r.Name, "healthy", m.HealthyAfter, "voters", m.Voters)
 		}

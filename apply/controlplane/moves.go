@@ -15,20 +15,21 @@ import (
 
 // Instances has the calls that change one instance of the control plane.
 type Instances interface {
-	// TagInstance writes a tag on an instance, and UntagInstance takes it away.
+	// TagInstance sets a tag on an instance, and UntagInstance removes it.
 	TagInstance(ctx context.Context, instance, key, value string) error
 	UntagInstance(ctx context.Context, instance, key string) error
 }
 
 // A Remover takes nodes out of service, and returns them to it; apply/node implements it.
 type Remover interface {
-	// Deregister takes an instance out of a load balancer, and Register puts it back.
+	// Deregister removes an instance from a load balancer, and Register adds it again.
 	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
 	Register(ctx context.Context, balancer topology.Ref, instance string) error
-	// DrainNode takes one step in draining a node, and says what is left. Release gives one back for good.
+	// DrainNode performs one step of a drain, and returns what remains. Release undoes the drain and returns the node to
+	// service.
 	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
 	Release(ctx context.Context, node kube.Node) error
-	// SetAside is Release for a node that could not be drained, and notes that on the node.
+	// SetAside is Release for a node that could not be drained. It also records that on the node.
 	SetAside(ctx context.Context, node kube.Node) error
 	// Terminate terminates an instance; its group launches another.
 	Terminate(ctx context.Context, instance string) error
@@ -36,25 +37,25 @@ type Remover interface {
 	CompleteHooks(ctx context.Context, group topology.Ref, live Group, nodes map[string]kube.Node) error
 }
 
-// make makes one move, and notes what it changed.
-func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
+// executeMove executes one move, and records its effect in p.facts.
+func (p *replacement) executeMove(ctx context.Context, verb rollout.Verb) error {
 	switch verb {
 	case rollout.TakeBackup:
 		return p.takeBackups(ctx)
 	case rollout.Settle:
-		return p.settle(ctx)
+		return p.updateGroup(ctx)
 	case rollout.Begin:
-		if err := p.CheckPause.Allow(ctx, p.phase()); err != nil {
+		if err := p.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 			return err
 		}
 		p.result.Acted = true
 		p.facts.Leaving = true
-		p.mine.Leaving = p.Now()
+		p.node.Leaving = p.Now()
 		return p.Writer.TagInstance(ctx, p.facts.ID, topology.TagLeaving, p.Now().UTC().Format(time.RFC3339))
 	case rollout.Deregister:
-		return p.deregister(ctx)
+		return p.deregisterInstance(ctx)
 	case rollout.Drain:
-		return p.drain(ctx)
+		return p.drainNode(ctx)
 	case rollout.TransferLeadership:
 		p.facts.HandedOver = true
 		return p.transferLeadership(ctx)
@@ -66,10 +67,10 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 		}
 		return p.checkAgain(ctx)
 	case rollout.Terminate:
-		return p.terminate(ctx)
+		return p.terminateInstance(ctx)
 	case rollout.Release:
 		p.result.Acted = true
-		if err := p.release(ctx, p.mine); err != nil {
+		if err := p.returnToService(ctx, p.node); err != nil {
 			return err
 		}
 		why := p.facts.Closed
@@ -81,9 +82,9 @@ func (p *replacement) make(ctx context.Context, verb rollout.Verb) error {
 	return fmt.Errorf("a control-plane node knows no %s", verb)
 }
 
-// settle writes down what the group made its instances from until now, and then what it is to be.
-func (p *replacement) settle(ctx context.Context) error {
-	if err := p.CheckPause.Allow(ctx, p.phase()); err != nil {
+// updateGroup records the group's current launch template version for a rollback, and then writes the desired settings.
+func (p *replacement) updateGroup(ctx context.Context) error {
+	if err := p.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 		return err
 	}
 	if err := p.Begin(ctx, p.group); err != nil {
@@ -91,9 +92,10 @@ func (p *replacement) settle(ctx context.Context) error {
 	}
 	p.result.Acted = true
 	p.facts.Settled = true
-	return p.Writer.Settle(disruption.WithPermits(ctx, p.permitSettle), p.group)
+	return p.Writer.Settle(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.group)
 }
 
+// takeBackups starts a snapshot for each etcd cluster that has no fresh or pending one, and prunes old snapshots.
 func (p *replacement) takeBackups(ctx context.Context) error {
 	for i := range p.facts.Backups {
 		b := &p.facts.Backups[i]
@@ -101,7 +103,7 @@ func (p *replacement) takeBackups(ctx context.Context) error {
 			continue
 		}
 		p.result.Acted = true
-		from, _ := p.status.source(b.Etcd, p.mine)
+		from, _ := p.status.findSnapshotSource(b.Etcd, p.node)
 		if err := p.Writer.BackUp(ctx, from, p.status.facts.Volumes[from.Volume]); err != nil {
 			return err
 		}
@@ -113,9 +115,10 @@ func (p *replacement) takeBackups(ctx context.Context) error {
 	return nil
 }
 
-func (p *replacement) deregister(ctx context.Context) error {
+// deregisterInstance removes the instance from each load balancer that may send clients to it.
+func (p *replacement) deregisterInstance(ctx context.Context) error {
 	p.result.Acted = true
-	for i, ref := range balancersOf(p.mine.wanted) {
+	for i, ref := range balancersOf(p.node.wanted) {
 		if !p.facts.SentClientsBy(p.facts.Balancers[i]) {
 			continue
 		}
@@ -127,31 +130,36 @@ func (p *replacement) deregister(ctx context.Context) error {
 	return nil
 }
 
-func (p *replacement) drain(ctx context.Context) (err error) {
+// drainNode performs one step of the drain. If the cluster is paused and the drain of a rollout is stuck, it returns the node to
+// service.
+func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if p.broken == nil {
-		// The node is out of service, and must reach a safe point whatever the store does. After an error no other follows.
-		_ = p.Validator.RecordDrain(ctx, p.mine.joined)
+		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
+		// stored. After such an error no further node is started.
+		_ = p.Validator.RecordDrain(ctx, p.node.kubeNode)
 	}
-	p.blocked, err = p.Remover.DrainNode(ctx, p.group.Ref(), p.mine.joined)
+	p.drainProgress, err = p.Remover.DrainNode(ctx, p.group.Ref(), p.node.kubeNode)
 	if err != nil {
 		return err
 	}
 	p.facts.Node.Drained = true
-	if !p.blocked.Empty() {
-		p.facts.Node.Left = p.blocked.Wait(p.facts.ID, p.facts.Zone)
+	if !p.drainProgress.Empty() {
+		p.facts.Node.Left = p.drainProgress.Wait(p.facts.ID, p.facts.Zone)
 	}
-	if p.Paused.Code == "" || p.broken != nil || !p.blocked.IsStuck() {
+	if p.Paused.Code == "" || p.broken != nil || !p.drainProgress.IsStuck() {
 		return nil
 	}
 	// The node must not stay out of service for as long as the pause lasts.
 	p.result.Acted = true
-	if err := p.release(ctx, p.mine); err != nil {
+	if err := p.returnToService(ctx, p.node); err != nil {
 		return err
 	}
-	return cmp.Or(p.Remover.SetAside(ctx, p.mine.joined), condition.Wait(p.Paused))
+	return cmp.Or(p.Remover.SetAside(ctx, p.node.kubeNode), condition.Wait(p.Paused))
 }
 
-func (p *replacement) terminate(ctx context.Context) error {
+// terminateInstance terminates the instance, or calls p.remove if that is set. For a repair it first records the termination on
+// the group.
+func (p *replacement) terminateInstance(ctx context.Context) error {
 	p.result.Acted = true
 	if p.broken != nil {
 		if err := p.MarkEnded(ctx, *p.broken, p.facts.ID); err != nil {
@@ -160,7 +168,7 @@ func (p *replacement) terminate(ctx context.Context) error {
 	}
 	var err error
 	if p.remove != nil {
-		err = p.remove(disruption.WithPermits(ctx, p.permitSettle), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
+		err = p.remove(disruption.WithPermits(ctx, p.permitWithFreshStatus), Removal{Down: p.facts.Down, Confirm: p.confirmGate})
 	} else {
 		err = p.Remover.Terminate(ctx, p.facts.ID)
 	}

@@ -15,22 +15,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// NOSPACE is an alarm of a whole etcd cluster: every member rejects writes, and still votes and replicates. So it says
-// nothing against a node, and does not change the quorum rules.
+// The NOSPACE alarm affects a whole etcd cluster: every member rejects writes, but still votes and replicates. It therefore does
+// not count as a fault of any node, and does not change the quorum rules.
 
-// blocksAPI reports that the alarm is raised where Kubernetes needs to write. It works without events.
+// blocksAPI reports whether the etcd cluster has the NOSPACE alarm and Kubernetes depends on it. Kubernetes works without the
+// events cluster.
 func blocksAPI(r etcdclient.Report) bool { return len(r.NoSpace) > 0 && r.Name != "events" }
 
 // ReadOnly reports that the Kubernetes API rejects writes because etcd is out of space.
 func (s Status) ReadOnly() bool { return slices.ContainsFunc(s.Etcd, blocksAPI) }
 
-// ignoreKubernetes drops what a read-only API says of nodes: no kubelet can report, no new node can register, and none can be
-// drained. The nodes are then checked as they are without access to Kubernetes.
+// ignoreKubernetes drops the Kubernetes node data, which is meaningless while the API is read-only: no kubelet can report, no
+// new node can register, and none can be drained. The nodes are then checked as if there were no access to Kubernetes.
 func (s *Status) ignoreKubernetes() {
-	s.joined = nil
-	s.silent = ""
+	s.kubeNodes = nil
+	s.kubeError = ""
 	for i := range s.Nodes {
-		s.Nodes[i].joined, s.Nodes[i].unjoined = kube.Node{}, condition.Condition{}
+		s.Nodes[i].kubeNode = kube.Node{}
+		s.Nodes[i].kubeProblem = condition.Condition{}
 	}
 }
 
@@ -57,7 +59,7 @@ func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condit
 	size := r.Largest()
 	wanted := etcdclient.Size{Quota: p.wantedQuota(r.Name)}
 	for _, s := range r.Sizes {
-		if !gainsByDefrag(s) {
+		if !isWorthDefragmenting(s) {
 			size.InUse = max(size.InUse, s.File)
 		}
 	}
@@ -70,7 +72,8 @@ func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condit
 	return condition.Of(condition.EtcdFull, "etcd", r.Name, "used", printable.Bytes(size.InUse), "quota", printable.Bytes(size.Quota), "bytes", AdvisedQuota(size))
 }
 
-// AdvisedQuota doubles the quota until the data takes at most two thirds of it.
+// AdvisedQuota returns the quota in bytes to recommend. It doubles the current one, and repeats that until the data takes at
+// most two thirds of it.
 func AdvisedQuota(s etcdclient.Size) int64 {
 	quota := 2 * s.Limit()
 	for quota < s.InUse*3/2 {
@@ -79,21 +82,21 @@ func AdvisedQuota(s etcdclient.Size) int64 {
 	return quota
 }
 
-// repairNoSpace frees what it can, and disarms the alarm if that is enough. It returns what the cluster still waits for;
-// zero if that is the rollout of this run.
+// repairNoSpace frees as much space as possible, and disarms the alarm if that is enough. It returns the condition to report,
+// which is zero if this run's rollout raises the quota.
 func (m *maintenanceRun) repairNoSpace(ctx context.Context, etcd string) condition.Condition {
-	diagnose := func() condition.Condition { return m.Policy.DiagnoseNoSpace(m.status.report(etcd)) }
-	rolling := func() bool { return diagnose().Code == condition.EtcdQuotaPending && m.replacesNodes() }
+	diagnose := func() condition.Condition { return m.Policy.DiagnoseNoSpace(m.status.etcdReport(etcd)) }
+	rolloutRaisesQuota := func() bool { return diagnose().Code == condition.EtcdQuotaPending && m.replacesNodes() }
 	var obstacle condition.Condition
-	if _, busy := m.status.unready(topology.Ref{}); !busy || !rolling() {
-		obstacle = m.reclaim(ctx, etcd)
+	if _, busy := m.status.findUnreadyNode(topology.Ref{}); !busy || !rolloutRaisesQuota() {
+		obstacle = m.reclaimSpace(ctx, etcd)
 	}
-	report := m.Policy.withQuotas(m.status.report(etcd))
+	report := m.Policy.withQuotas(m.status.etcdReport(etcd))
 	switch {
-	case len(report.NoSpace) > 0 && allHaveRoom(report):
-		return firstReason(m.disarm(ctx, report), condition.Of(condition.EtcdDisarmed, "etcd", etcd))
-	case rolling():
-		if m.Nodes != nil && blocksAPI(report) && !m.Maintainer.HasDirectRoute(ctx, m.status.cluster(etcd)) {
+	case len(report.NoSpace) > 0 && allMembersHaveSpace(report):
+		return firstReason(m.disarmNoSpace(ctx, report), condition.Of(condition.EtcdDisarmed, "etcd", etcd))
+	case rolloutRaisesQuota():
+		if m.Nodes != nil && blocksAPI(report) && !m.Maintainer.HasDirectRoute(ctx, m.status.EtcdCluster(etcd)) {
 			m.noRoute = condition.Of(condition.EtcdNeedsRoute, "etcd", etcd)
 		}
 		return m.noRoute
@@ -103,23 +106,26 @@ func (m *maintenanceRun) repairNoSpace(ctx context.Context, etcd string) conditi
 	return diagnose()
 }
 
-// reclaim compacts, and defragments the members that gain by it.
-func (m *maintenanceRun) reclaim(ctx context.Context, etcd string) condition.Condition {
-	if size := m.Policy.withQuotas(m.status.report(etcd)).Largest(); size.Percent(size.File) < 50 {
+// reclaimSpace compacts the etcd cluster, and defragments the members that would shrink. It returns the reason if it stops
+// early.
+func (m *maintenanceRun) reclaimSpace(ctx context.Context, etcd string) condition.Condition {
+	if size := m.Policy.withQuotas(m.status.etcdReport(etcd)).Largest(); size.Percent(size.File) < 50 {
 		return condition.Condition{} // space was freed already, or the quota raised
 	}
-	if reason := m.compact(ctx, etcd, disruption.Repair); reason.Code != "" {
+	if reason := m.compactHistory(ctx, etcd, disruption.Repair); reason.Code != "" {
 		return reason
 	}
-	return m.defragmentAll(ctx, etcd, disruption.Repair, gainsByDefrag, m.mayDefragmentFull)
+	return m.defragmentAll(ctx, etcd, disruption.Repair, isWorthDefragmenting, m.mayDefragmentFull)
 }
 
-func gainsByDefrag(s etcdclient.Size) bool { return s.Free() >= max(minFree, s.File/50) }
+// isWorthDefragmenting reports whether a defragmentation would free at least 2% of the file, and at least minDefragGain.
+func isWorthDefragmenting(s etcdclient.Size) bool { return s.Free() >= max(minDefragGain, s.File/50) }
 
-// mayDefragmentFull is the gate for a defragmentation under NOSPACE. It asks only etcd, because the alarm itself can keep
-// nodes from being ready. A healthy cluster that is too small to spare a member may go ahead: it accepts no writes anyway.
+// mayDefragmentFull returns why a defragmentation under NOSPACE must wait, or the zero condition. It checks only etcd, because
+// the alarm itself can keep nodes from being ready. A healthy cluster that is too small to spare a member may go ahead: it
+// accepts no writes anyway.
 func (m *maintenanceRun) mayDefragmentFull(etcd, member string) condition.Condition {
-	cluster := m.status.report(etcd).Cluster
+	cluster := m.status.etcdReport(etcd).Cluster
 	for _, other := range cluster.Members {
 		if other.Health != quorum.Healthy {
 			cluster.InProgress = append(cluster.InProgress, other.Zone)
@@ -132,26 +138,27 @@ func (m *maintenanceRun) mayDefragmentFull(etcd, member string) condition.Condit
 	return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 }
 
-// allHaveRoom reports that no member would raise the alarm again with the next write. One that is known to be down applies none.
-func allHaveRoom(r etcdclient.Report) bool {
+// allMembersHaveSpace reports whether no member would raise NOSPACE again with the next write. A member of unknown health might.
+// One that is known to be down applies no writes.
+func allMembersHaveSpace(r etcdclient.Report) bool {
 	return !slices.ContainsFunc(r.Members, func(m quorum.Member) bool {
 		size := r.Sizes[m.Name]
 		return m.Health == quorum.Unknown || size.Percent(size.File) >= etcdclient.FullPercent
 	})
 }
 
-func (m *maintenanceRun) disarm(ctx context.Context, r etcdclient.Report) condition.Condition {
-	if reason := m.allow(ctx, disruption.Repair); reason.Code != "" {
+func (m *maintenanceRun) disarmNoSpace(ctx context.Context, r etcdclient.Report) condition.Condition {
+	if reason := m.checkAllowed(ctx, disruption.Repair); reason.Code != "" {
 		return reason
 	}
 	action := MaintenanceAction{Operation: opDisarm, Etcd: r.Name, Began: time.Now(), Reason: condition.Of(condition.EtcdDisarmed, "etcd", r.Name)}
-	return m.record(ctx, action, m.Maintainer.Disarm(ctx, m.status.cluster(r.Name), r.NoSpace))
+	return m.recordAction(ctx, action, m.Maintainer.Disarm(ctx, m.status.EtcdCluster(r.Name), r.NoSpace))
 }
 
-// replacesNodes reports that this run's plan replaces a control-plane node, and may.
+// replacesNodes reports whether the plan replaces a control-plane node and the cluster is not paused.
 func (m *maintenanceRun) replacesNodes() bool {
 	return m.Paused.Code == "" && slices.ContainsFunc(m.status.Nodes, func(n Node) bool {
-		_, old := m.old(n.Group)
+		_, old := m.outdatedInstance(n.Group)
 		return old
 	})
 }
@@ -173,11 +180,11 @@ type EtcdUsage struct {
 	// Size is [etcdclient.Report.Largest].
 	etcdclient.Size
 	NoSpace bool
-	// Warning is set from [etcdclient.WarnPercent] on.
+	// Warning is set if the database file has reached [etcdclient.WarnPercent] of the quota.
 	Warning condition.Condition
 }
 
-// EtcdUsage has the etcd clusters of which a member answered.
+// EtcdUsage returns the usage of each etcd cluster in which at least one member answered.
 func (s Status) EtcdUsage() (all []EtcdUsage) {
 	for _, r := range s.Etcd {
 		u := EtcdUsage{Name: r.Name, Size: r.Largest(), NoSpace: len(r.NoSpace) > 0}

@@ -17,52 +17,52 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Observer checks the control plane of one cluster as it is now, and can change nothing. A plan is minutes old when its
-// last step runs, so the gate never goes by the plan's facts.
+// An Observer reads the current state of one cluster's control plane. It changes nothing. A plan is minutes old when its last
+// step runs, so the quorum gate uses a new observation instead of the plan's.
 type Observer struct {
 	Cluster string
 	Reader  Reader
-	// Etcd is nil if the members cannot be reached; all of them are unknown then.
+	// Etcd is nil if the members cannot be reached. Their health is then unknown.
 	Etcd Etcd
 	// Nodes is nil without access to Kubernetes.
 	Nodes Nodes
-	// Rolling is the pace of each group; the gate lets an only control-plane node go if that allows downtime.
+	// Rolling holds the rolling-update settings of each group. They say whether a single control-plane node may have downtime.
 	Rolling map[topology.Ref]topology.RollingUpdate
 	Now     func() time.Time
 }
 
-// A Reader asks AWS, by calls that change nothing.
+// A Reader makes read-only AWS calls.
 type Reader interface {
-	// Facts asks for all that is known at once; groups are names.
+	// Facts describes the Auto Scaling groups with the given names, their instances, and the given volumes and load balancers.
 	Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (Facts, error)
-	// Impaired reports that EC2's own checks of an instance fail.
+	// Impaired reports whether the EC2 status checks of an instance fail.
 	Impaired(ctx context.Context, instance string) (bool, error)
 
-	// LastLaunch is the newest attempt of a group to make an instance.
+	// LastLaunch returns the group's most recent attempt to launch an instance.
 	LastLaunch(ctx context.Context, group string) (repair.Launch, error)
-	// ZoneDown reports that AWS calls the zone anything but available.
+	// ZoneDown reports whether the state of the availability zone is anything but "available".
 	ZoneDown(ctx context.Context, zone string) (bool, error)
-	// StateOf is EC2's state of an instance, or [repair.NotShown], and when it was told to end, if EC2 says.
+	// StateOf returns the EC2 state of an instance, or [repair.NotShown]. ended is when its shutdown began, if EC2 reports that.
 	StateOf(ctx context.Context, instance string) (state string, ended time.Time, err error)
 }
 
-// Etcd asks etcd members how they are; [etcdclient.Prober] does it over the network.
+// Etcd probes the health of etcd members. [etcdclient.Prober] implements it.
 type Etcd interface {
-	// Observe asks every member of every etcd cluster, twice a moment apart, and reports in the same order. A member that
-	// could not be reached is unknown, which is never healthy.
+	// Observe probes every member twice, with a short pause, and returns one report per cluster in the given order. A member
+	// that could not be reached is never reported as healthy.
 	Observe(ctx context.Context, clusters []etcdclient.Cluster) []etcdclient.Report
 }
 
-// Nodes knows the instances as Kubernetes does; [kube.Cluster] does.
+// Nodes reads the state of nodes from Kubernetes. [kube.Cluster] implements it.
 type Nodes interface {
 	// Nodes lists the nodes by EC2 instance id.
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
-	// Readiness asks the API server of a node, a second witness to the etcd members beside it.
+	// Readiness checks the API server on a node. The result is independent evidence about the etcd members on that node.
 	Readiness(ctx context.Context, node string) kube.Readiness
 }
 
-// Observe takes four describing calls, and one for each load balancer in front of the control plane; and asks every etcd
-// member twice, last, for that is what a majority depends on.
+// Observe returns the current status of the control plane. It makes four AWS describe calls, plus one per load balancer of the
+// control plane. etcd is probed last, because quorum decisions need the freshest data.
 func (o Observer) Observe(ctx context.Context, want topology.Topology) (Status, error) {
 	s := Status{rolling: o.Rolling}
 	for _, group := range topology.ControlPlaneGroups(want) {
@@ -74,40 +74,44 @@ func (o Observer) Observe(ctx context.Context, want topology.Topology) (Status, 
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), topology.CompareRefs(a.Group, b.Group))
 	})
 	if len(s.Nodes) > 0 {
-		if err := o.ask(ctx, &s, want); err != nil {
+		if err := o.readAWSAndKubernetes(ctx, &s, want); err != nil {
 			return Status{}, fmt.Errorf("observe the control plane: %w", err)
 		}
-		o.seat(&s, want)
+		o.assignMembers(&s, want)
 	}
-	s.asked = s.members()
-	o.askEtcd(ctx, &s)
-	if o.hear(ctx, s); s.old() { // a slow witness must not make old answers of etcd count as new
-		o.askEtcd(ctx, &s)
+	s.probeTargets = s.buildProbeTargets()
+	o.probeEtcd(ctx, &s)
+	o.collectWitnesses(ctx, s)
+	if s.isStale() { // the other health checks were slow, so the etcd reports are too old to use
+		o.probeEtcd(ctx, &s)
 	}
-	s.hearMembers()
-	s.conclude()
+	s.addEtcdWitnesses()
+	s.deriveReadiness()
 	s.At = o.Now()
 	return s, nil
 }
 
-func (o Observer) askEtcd(ctx context.Context, s *Status) {
+// probeEtcd stores new etcd reports in s, and the time of the probe.
+func (o Observer) probeEtcd(ctx context.Context, s *Status) {
 	if o.Etcd == nil {
-		s.Etcd = unreached(s.asked)
+		s.Etcd = unreachableReports(s.probeTargets)
 	} else {
-		s.Etcd = o.Etcd.Observe(ctx, s.asked)
+		s.Etcd = o.Etcd.Observe(ctx, s.probeTargets)
 	}
-	if s.known = time.Now(); s.ReadOnly() {
+	s.probedAt = time.Now()
+	if s.ReadOnly() {
 		s.ignoreKubernetes()
 	}
 }
 
-// ask asks AWS and Kubernetes side by side. That Kubernetes does not answer is a fact and no error: the instance that is to
-// be replaced may be why.
-func (o Observer) ask(ctx context.Context, s *Status, want topology.Topology) error {
+// readAWSAndKubernetes queries both concurrently. A Kubernetes error is recorded in the status and not returned, because the
+// instance that is about to be replaced may be its cause.
+func (o Observer) readAWSAndKubernetes(ctx context.Context, s *Status, want topology.Topology) error {
 	var groups []string
 	var volumes, balancers []topology.Ref
 	for _, n := range s.Nodes {
-		groups, balancers = append(groups, n.Group.Name), append(balancers, balancersOf(n.wanted)...)
+		groups = append(groups, n.Group.Name)
+		balancers = append(balancers, balancersOf(n.wanted)...)
 	}
 	for _, v := range topology.EtcdVolumes(want) {
 		volumes = append(volumes, v.Ref())
@@ -119,30 +123,31 @@ func (o Observer) ask(ctx context.Context, s *Status, want topology.Topology) er
 		if o.Nodes == nil {
 			return nil
 		}
-		if s.joined, err = o.Nodes.Nodes(ctx); err != nil {
-			s.joined, s.silent = map[string]kube.Node{}, printable.WithoutDialErrors(err.Error())
+		if s.kubeNodes, err = o.Nodes.Nodes(ctx); err != nil {
+			s.kubeNodes = map[string]kube.Node{}
+			s.kubeError = printable.WithoutDialErrors(err.Error())
 		}
 		return nil
 	})
 }
 
-// seat finds out which members are on which node, and how AWS and Kubernetes find its instance.
-func (o Observer) seat(s *Status, want topology.Topology) {
-	seats := topology.SeatsOf(want, func(v topology.Volume) topology.Ref { return s.facts.holder(v.Ref()) })
+// assignMembers assigns the etcd members to nodes, and then checks each node's instance in AWS and Kubernetes.
+func (o Observer) assignMembers(s *Status, want topology.Topology) {
+	volumesByGroup := topology.SeatsOf(want, func(v topology.Volume) topology.Ref { return s.facts.attachedGroup(v.Ref()) })
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		for _, v := range seats[n.Group] {
+		for _, v := range volumesByGroup[n.Group] {
 			port, peer := etcdclient.Place(o.Cluster, v.EtcdCluster, v.Member)
 			n.Members = append(n.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref(), port: port, peer: peer})
 		}
 		slices.SortStableFunc(n.Members, func(a, b Member) int { return cmp.Compare(a.Etcd, b.Etcd) })
-		s.examine(n)
+		s.checkInstance(n)
 	}
-	s.weigh()
+	s.setBalancerStates()
 }
 
-// members gathers those of all nodes by etcd cluster, sorted by name.
-func (s Status) members() []etcdclient.Cluster {
+// buildProbeTargets groups the members of all nodes by etcd cluster. The clusters are sorted by name.
+func (s Status) buildProbeTargets() []etcdclient.Cluster {
 	var clusters []etcdclient.Cluster
 	for _, n := range s.Nodes {
 		for _, m := range n.Members {
@@ -153,7 +158,8 @@ func (s Status) members() []etcdclient.Cluster {
 			}
 			member := etcdclient.Member{Name: m.Name, Zone: n.Zone, Peer: m.peer}
 			if n.Address.IsValid() {
-				member.Instance, member.Address = n.Instance, netip.AddrPortFrom(n.Address, m.port)
+				member.Instance = n.Instance
+				member.Address = netip.AddrPortFrom(n.Address, m.port)
 			}
 			clusters[i].Members = append(clusters[i].Members, member)
 		}
@@ -162,8 +168,8 @@ func (s Status) members() []etcdclient.Cluster {
 	return clusters
 }
 
-// unreached are the reports on members that cannot be reached.
-func unreached(clusters []etcdclient.Cluster) []etcdclient.Report {
+// unreachableReports returns reports in which the health of every member is unknown.
+func unreachableReports(clusters []etcdclient.Cluster) []etcdclient.Report {
 	reports := make([]etcdclient.Report, len(clusters))
 	for i, c := range clusters {
 		reports[i] = etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}}

@@ -12,23 +12,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// issuePermit is the only place where the quorum gate issues a permit. It is for a call that can cost the group its instance.
+// issuePermit issues a permit for a call that can terminate the group's instance, if the quorum gate allows its removal. It
+// returns a [*condition.WaitError] otherwise.
 func (r *Run) issuePermit(ctx context.Context, s Status, group topology.Ref, phase disruption.Phase) (*disruption.Permit, error) {
 	if verdict := s.MayGo(group); verdict.Answer != quorum.Proceed {
 		return nil, condition.Wait(verdict.Reason)
 	}
-	return r.CheckPause.Issue(ctx, disruption.QuorumGate, phase, s.known)
+	return r.CheckPause.Issue(ctx, disruption.QuorumGate, phase, s.probedAt)
 }
 
-// BeginChange is the turn of a group whose settings change in place. It asks the gate once for the whole change, which
-// also covers a field that is written by a harmless call. Arguments and errors are those of [Run.PermitChange].
+// BeginChange starts an in-place change of a control-plane group's settings. It checks the quorum gate once for the whole
+// change, including fields that are written by non-disruptive calls. Arguments and errors are those of [Run.PermitChange].
 func (r *Run) BeginChange(ctx context.Context, group topology.Ref, what string) error {
 	s, err := r.Status(ctx)
 	if err == nil {
 		err = r.FinishReplacements(ctx, s)
 	}
-	if err == nil && !r.ended {
-		err = r.ReleaseAllBut(ctx, s, group) // a node whose turn comes later would keep the gate closed
+	if err == nil && !r.terminatingBroken {
+		err = r.ReleaseAllBut(ctx, s, group) // another node that is out of service would keep the gate closed
 	}
 	if err == nil {
 		_, err = r.PermitChange(ctx, group, what)
@@ -36,8 +37,8 @@ func (r *Run) BeginChange(ctx context.Context, group topology.Ref, what string) 
 	return err
 }
 
-// PermitChange asks the gate about a change of a group that replaces no instance itself, but may make Auto Scaling do so.
-// what names the change for the operator, such as "max". It observes the control plane anew. The error is a
+// PermitChange checks the quorum gate for a change of a group that replaces no instance itself, but may make Auto Scaling do so.
+// what names the change for the operator, such as "max". It always observes the control plane again. The error is a
 // [*condition.WaitError], or a [*condition.FailureError] if the gate refuses.
 func (r *Run) PermitChange(ctx context.Context, group topology.Ref, what string) (*disruption.Permit, error) {
 	s, err := r.Check(ctx)
@@ -51,7 +52,7 @@ func (r *Run) PermitChange(ctx context.Context, group topology.Ref, what string)
 	case quorum.Refuse:
 		return nil, condition.Fail(verdict.Reason.Prefix("refused: changing " + what + " can terminate a control-plane instance: "))
 	case quorum.Wait:
-		reason := condition.Of(condition.ChangeGated, "what", what, "zone", s.node(group).Zone, "why", verdict.Reason)
+		reason := condition.Of(condition.ChangeGated, "what", what, "zone", s.findNode(group).Zone, "why", verdict.Reason)
 		if s.isRecovering(r.Now()) {
 			reason = reason.By(condition.Service)
 		}
@@ -66,8 +67,8 @@ func (r *Run) PermitChange(ctx context.Context, group topology.Ref, what string)
 	return permit, r.checkOneGroup(group)
 }
 
-// checkOneGroup waits if this run has changed the settings of another group. Auto Scaling acts on new settings in its own
-// time, so the gate could not see the result yet.
+// checkOneGroup returns a [*condition.WaitError] if this run has changed the settings of another group. Auto Scaling applies new
+// settings asynchronously, so the gate could not see their effect yet.
 func (r *Run) checkOneGroup(group topology.Ref) error {
 	if other := r.reconfigured.Load(); other != nil && *other != group {
 		return &condition.WaitError{Reason: condition.Of(condition.LeftToNext, "why", "one control-plane zone at a time: "+other.String()+" was just changed"), Idle: true}
@@ -75,19 +76,19 @@ func (r *Run) checkOneGroup(group topology.Ref) error {
 	return nil
 }
 
-// checkScaledUp waits while a group has been scaled to several instances. The gate cannot tell which one Auto Scaling would
-// terminate, and by default it is the oldest, which has the etcd volumes.
+// checkScaledUp returns a [*condition.WaitError] while a control-plane group is scaled to several instances. The gate cannot
+// tell which one Auto Scaling would terminate. By default it is the oldest, which has the etcd volumes.
 func (s Status) checkScaledUp() error {
 	for _, n := range s.Nodes {
 		group := s.facts.Groups[n.Group.Name]
-		if count := len(group.counted()); count > 1 && group.Desired >= count {
+		if count := len(group.activeInstances()); count > 1 && group.Desired >= count {
 			return &condition.WaitError{Reason: condition.Of(condition.ControlPlaneScaled, "count", count).Prefix(n.Zone + ": "), Idle: true}
 		}
 	}
 	return nil
 }
 
-// isRecovering reports whether a node is not ready yet, and still has time to become so.
+// isRecovering reports whether some node is not ready because it is being replaced, or is still within its recovery limit.
 func (s Status) isRecovering(now time.Time) bool {
 	return slices.ContainsFunc(s.Nodes, func(n Node) bool {
 		return !n.Ready() && (!n.Leaving.IsZero() || now.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit())
@@ -103,8 +104,8 @@ func (r *Run) CheckGrowth(ctx context.Context) error {
 	}
 	var problems []string
 	for _, n := range s.Nodes {
-		if lacks := s.lacks(n); len(lacks) > 0 {
-			problems = append(problems, n.Zone+": "+lacks[0].String())
+		if found := s.nodeProblems(n); len(found) > 0 {
+			problems = append(problems, n.Zone+": "+found[0].String())
 		}
 	}
 	if len(problems) > 0 {
@@ -113,12 +114,13 @@ func (r *Run) CheckGrowth(ctx context.Context) error {
 	return r.CheckPause.Allow(ctx, disruption.Start)
 }
 
-// phase says how a pause affects the next move.
-func (p *replacement) phase() disruption.Phase {
+// disruptionPhase classifies the next move as starting, repairing or finishing a disruption. That determines whether a pause
+// blocks it.
+func (p *replacement) disruptionPhase() disruption.Phase {
 	switch {
 	case p.facts.Leaving:
 		return disruption.Finish
-	case p.broken != nil, p.Paused.Code != "" && p.facts.Unhealthy: // repairs leave a node to a roll that has begun
+	case p.broken != nil, p.Paused.Code != "" && p.facts.Unhealthy: // the rollout takes the place of a repair here
 		return disruption.Repair
 	}
 	return disruption.Start
@@ -126,13 +128,14 @@ func (p *replacement) phase() disruption.Phase {
 
 // permitMove issues the permit for one call of a move, from the status that the move was decided on.
 func (p *replacement) permitMove(ctx context.Context) (*disruption.Permit, error) {
-	return p.issuePermit(ctx, p.status, p.group.Ref(), p.phase())
+	return p.issuePermit(ctx, p.status, p.group.Ref(), p.disruptionPhase())
 }
 
-// permitSettle is permitMove for the settings of the group, which take many calls: it observes again when necessary.
-func (p *replacement) permitSettle(ctx context.Context) (permit *disruption.Permit, err error) {
+// permitWithFreshStatus issues a permit like permitMove, but observes again if the status is stale. It is for moves that make
+// many calls, such as updating the group's settings.
+func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disruption.Permit, err error) {
 	s := p.status
-	if s.old() {
+	if s.isStale() {
 		if s, err = p.Check(ctx); err != nil {
 			return nil, err
 		}
@@ -144,18 +147,20 @@ func (p *replacement) permitSettle(ctx context.Context) (permit *disruption.Perm
 	if err := s.checkScaledUp(); err != nil {
 		return nil, err
 	}
-	return p.issuePermit(ctx, s, p.group.Ref(), p.phase())
+	return p.issuePermit(ctx, s, p.group.Ref(), p.disruptionPhase())
 }
 
-// confirmGate asks the gate about a step that needs no permit.
+// confirmGate returns an error unless the quorum gate is open. It is for a step that needs no permit.
 func (p *replacement) confirmGate(ctx context.Context) error {
-	_, err := p.permitSettle(ctx)
+	_, err := p.permitWithFreshStatus(ctx)
 	return err
 }
 
-// PermitStale is for a call that can only cost an instance whose members were replaced; instance is empty for a call on its
-// group. The rest of the gate does not apply, because the new node is not ready yet. But until etcd-manager has removed a
-// stale member, quorum may come to depend on it again.
+// PermitStale issues a permit for a call that can only terminate an instance whose etcd members were already replaced. instance
+// is empty for a call on its group.
+//
+// The full gate does not apply, because the new node is not ready yet. etcd must still have a majority without the instance:
+// until etcd-manager has removed a stale member, quorum may come to depend on it again.
 func (r *Run) PermitStale(ctx context.Context, instance string) (*disruption.Permit, error) {
 	observedAt := time.Now()
 	if instance != "" {
@@ -163,10 +168,10 @@ func (r *Run) PermitStale(ctx context.Context, instance string) (*disruption.Per
 		if err != nil {
 			return nil, err
 		}
-		if why := s.standsWithout(instance); why.Code != "" {
+		if why := s.checkQuorumWithout(instance); why.Code != "" {
 			return nil, condition.Wait(why)
 		}
-		observedAt = s.known
+		observedAt = s.probedAt
 	}
 	return r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Finish, observedAt)
 }

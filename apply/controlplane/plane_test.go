@@ -56,7 +56,7 @@ func worded(sentence string) condition.Condition {
 func (s Status) missing(member, sentence string) Status {
 	for i := range s.Nodes {
 		if s.Nodes[i].Group.Name == "master-"+member {
-			s.Nodes[i].unmet = append(s.Nodes[i].unmet, worded(sentence))
+			s.Nodes[i].awsProblems = append(s.Nodes[i].awsProblems, worded(sentence))
 		}
 	}
 	return s
@@ -68,11 +68,11 @@ func (s Status) without(member string, lack lack) Status {
 		if n := &s.Nodes[i]; n.Group.Name == "master-"+member {
 			switch lack {
 			case attachment:
-				n.unmet = []condition.Condition{worded("a volume is not attached")}
+				n.awsProblems = []condition.Condition{worded("a volume is not attached")}
 			case service:
-				n.withheld = []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-"+member)}
+				n.removalEffects = []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-"+member)}
 			case node:
-				n.unjoined = worded("node " + member + " is not ready")
+				n.kubeProblem = worded("node " + member + " is not ready")
 			case nothing:
 			}
 		}

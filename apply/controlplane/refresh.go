@@ -13,36 +13,40 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Compact returns a copy that is small enough to be kept for each cluster of a fleet. It is good for display and for
-// [Observer.Refresh], and must not be given to the gate.
+// Compact returns a copy that is small enough to be kept for each cluster of a fleet. Use it for display and for
+// [Observer.Refresh] only, never for the quorum gate.
 func (s Status) Compact() Status {
 	s.Nodes = slices.Clone(s.Nodes)
 	s.facts = Facts{}
-	s.joined = nil
+	s.kubeNodes = nil
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		n.Members = slices.Clone(n.Members)
 		n.wanted.BootFiles = nil
 		n.wanted.Tags = nil
-		n.joined = kube.Node{}
+		n.kubeNode = kube.Node{}
 	}
 	return s
 }
 
-// Refresh probes etcd again, and takes AWS's part from the last status: the caller knows that nothing has changed there. nodes are
-// those of Kubernetes now, or nodesErr says why they are unknown; both are nil without access to it.
+// Refresh probes etcd again, and reuses the AWS data of the last status. The caller must know that nothing has changed in AWS.
+// nodes are the current Kubernetes nodes, and nodesErr is the error from listing them. Both are nil without access to
+// Kubernetes.
 func (o Observer) Refresh(ctx context.Context, last Status, nodes map[string]kube.Node, nodesErr error) Status {
 	s := last.Compact()
-	if s.joined, s.silent = nodes, ""; nodesErr != nil {
-		s.joined, s.silent = map[string]kube.Node{}, printable.WithoutDialErrors(nodesErr.Error())
+	s.kubeNodes = nodes
+	s.kubeError = ""
+	if nodesErr != nil {
+		s.kubeNodes = map[string]kube.Node{}
+		s.kubeError = printable.WithoutDialErrors(nodesErr.Error())
 	}
 	for i := range s.Nodes {
-		if n := &s.Nodes[i]; s.joined != nil && n.Instance != "" {
-			n.unjoined = s.nodeMissing(n.Instance)
+		if n := &s.Nodes[i]; s.kubeNodes != nil && n.Instance != "" {
+			n.kubeProblem = s.checkKubeNode(n.Instance)
 		}
 	}
-	o.askEtcd(ctx, &s)
-	s.conclude()
+	o.probeEtcd(ctx, &s)
+	s.deriveReadiness()
 	s.At = o.Now()
 	return s
 }
@@ -59,9 +63,9 @@ func (p MaintenancePolicy) IsDue(s Status) bool {
 	})
 }
 
-// Observation is what actual/health needs to know of the control plane, etcd and the nodes.
+// Observation converts the status into the input of package actual/health.
 func (s Status) Observation() health.Observation {
-	o := health.Observation{Cluster: health.Cluster{At: s.At, Nodes: s.joined}, KubernetesError: s.silent}
+	o := health.Observation{Cluster: health.Cluster{At: s.At, Nodes: s.kubeNodes}, KubernetesError: s.kubeError}
 	for _, n := range s.Nodes {
 		o.ControlPlane = append(o.ControlPlane, health.ControlPlaneNode{
 			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
@@ -72,15 +76,16 @@ func (s Status) Observation() health.Observation {
 		o.Etcd = append(o.Etcd, s.summarizeEtcd(report))
 	}
 	if i := slices.IndexFunc(o.Etcd, func(e health.EtcdCluster) bool { return e.Name == "main" }); i > 0 {
-		o.Etcd[0], o.Etcd[i] = o.Etcd[i], o.Etcd[0] // its findings matter most
+		o.Etcd[0], o.Etcd[i] = o.Etcd[i], o.Etcd[0] // main goes first: its findings matter most
 	}
 	if s.ReadOnly() {
-		o.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // its nodes cannot report
+		o.KubernetesError = condition.Of(condition.EtcdReadOnly).String() // kubelets cannot update their nodes
 	}
 	return o
 }
 
-// isNew is false unless etcd has answered.
+// isNew reports whether the node has no instance, and none of its members is in a member list yet. It is false unless every etcd
+// cluster has returned its list.
 func (s Status) isNew(n Node) bool {
 	for _, report := range s.Etcd {
 		isListed := func(m Member) bool { return m.Etcd == report.Name && slices.Contains(report.Listed, m.Name) }
@@ -91,7 +96,7 @@ func (s Status) isNew(n Node) bool {
 	return n.Instance == "" && len(s.Etcd) > 0
 }
 
-// findSilentMember names an etcd cluster that has quorum, and whose member on the node does not answer.
+// findSilentMember returns the name of an etcd cluster that has quorum, but whose member on the node does not answer, or "".
 func (s Status) findSilentMember(n Node) string {
 	for _, report := range s.Etcd {
 		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Silent[m.Name] }
@@ -107,12 +112,14 @@ func (n Node) hasVolumes() bool {
 	return n.Instance != "" && !slices.ContainsFunc(n.Members, func(m Member) bool { return !m.Attached })
 }
 
-// lacksVolume reports that a member cannot be running, although its group may have an instance.
+// lacksVolume reports whether the member's volume is not attached to its node's instance, so that the member cannot be running.
 func (s Status) lacksVolume(etcd, name string) bool {
 	isDetached := func(m Member) bool { return m.Etcd == etcd && m.Name == name && !m.Attached }
 	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return slices.ContainsFunc(n.Members, isDetached) })
 }
 
+// summarizeEtcd counts the healthy and down voters of an etcd cluster. A member of unknown health counts as down only if its
+// volume is not attached.
 func (s Status) summarizeEtcd(report etcdclient.Report) health.EtcdCluster {
 	etcd := health.EtcdCluster{Quorum: health.Quorum{Name: report.Name}, Leaderless: report.Leaderless, NoSpace: len(report.NoSpace) > 0}
 	etcd.HasLeader = report.ClusterID != 0

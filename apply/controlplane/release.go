@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// release undoes what was done to an instance for its replacement. The mark goes last, so that after a crash in between
-// the next reconcile finds the instance again.
-func (r *Run) release(ctx context.Context, n Node) error {
+// returnToService registers the instance with its load balancers again, and uncordons its node. The leaving tag is removed last,
+// so that the next reconcile finds the instance again after a crash.
+func (r *Run) returnToService(ctx context.Context, n Node) error {
 	r.Changed()
 	for i, ref := range balancersOf(n.wanted) {
 		if n.Balancers[i].State == rollout.Registered {
@@ -25,49 +25,51 @@ func (r *Run) release(ctx context.Context, n Node) error {
 			return fmt.Errorf("give instance %s back to %s: %w", n.Instance, ref, err)
 		}
 	}
-	if r.Nodes != nil && n.joined.Name != "" {
-		if err := r.Remover.Release(ctx, n.joined); err != nil {
+	if r.Nodes != nil && n.kubeNode.Name != "" {
+		if err := r.Remover.Release(ctx, n.kubeNode); err != nil {
 			return err
 		}
 	}
 	return r.Writer.UntagInstance(ctx, n.Instance, topology.TagLeaving)
 }
 
-// ReleaseAllBut puts the instances that were taken out of service back into it, but for that of the group at work: the
-// commit may have been taken back, or another node has to be repaired first. While no control-plane node is at work,
-// those that are still to be replaced stay out.
+// ReleaseAllBut returns instances that were taken out of service to service, for example because the commit was reverted or
+// another node must be repaired first. An instance that is still to be replaced stays out if it belongs to the group working, or
+// if working is zero.
 func (r *Run) ReleaseAllBut(ctx context.Context, s Status, working topology.Ref) error {
 	for _, n := range s.Nodes {
 		if n.Instance == "" || n.Leaving.IsZero() {
 			continue
 		}
-		old, found := r.old(n.Group)
-		goes := found && old.ID == n.Instance || slices.Contains(r.broken, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
-		if goes && (working.IsZero() || working == n.Group) {
+		old, found := r.outdatedInstance(n.Group)
+		isOutdated := found && old.ID == n.Instance
+		isReplaced := isOutdated || slices.Contains(r.brokenGroups, n.Group) || r.Plan.ReplacesMembersOf(n.Group)
+		if isReplaced && (working.IsZero() || working == n.Group) {
 			continue
 		}
-		if err := r.release(ctx, n); err != nil {
+		if err := r.returnToService(ctx, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// FinishReplacements sees to both ends of a replacement: the successor that has just become ready, and the instance that
-// waits to end.
+// FinishReplacements does the bookkeeping after replacements. It records how long new instances took to become ready, completes
+// the lifecycle hooks of terminating ones, and clears obsolete leadership transfer attempts.
 func (r *Run) FinishReplacements(ctx context.Context, s Status) error {
-	return errors.Join(r.noteReady(ctx, s), r.completeHooks(ctx, s), r.clearTransferAttempts(ctx, s))
+	return errors.Join(r.recordReadyTimes(ctx, s), r.completeHooks(ctx, s), r.clearTransferAttempts(ctx, s))
 }
 
-// learnsFrom is how long after its launch an instance that is seen to be ready tells how long that took: later on, no reconcile
-// checked while it came.
-const learnsFrom = 30 * time.Minute
+// maxReadyAfter is the longest time to ready that is recorded. A longer one more likely means that no reconcile ran while the
+// instance booted.
+const maxReadyAfter = 30 * time.Minute
 
-// noteReady writes on each instance that is seen to be ready for the first time how long that took.
-func (r *Run) noteReady(ctx context.Context, s Status) error {
+// recordReadyTimes tags each instance that is seen ready for the first time with how long that took since its launch.
+func (r *Run) recordReadyTimes(ctx context.Context, s Status) error {
 	for _, n := range s.Nodes {
 		took := r.Now().Sub(n.Launched).Round(time.Second)
-		if n.Instance == "" || n.timed || !n.Ready() || took <= 0 || took > learnsFrom {
+		isNewlyReady := n.Instance != "" && !n.hasReadyAfterTag && n.Ready()
+		if !isNewlyReady || took <= 0 || took > maxReadyAfter {
 			continue
 		}
 		if err := r.Writer.TagInstance(ctx, n.Instance, topology.TagReadyAfter, took.String()); err != nil {
@@ -77,8 +79,8 @@ func (r *Run) noteReady(ctx context.Context, s Status) error {
 	return nil
 }
 
-// completeHooks goes as far as the gate lets it: until the hook is answered, a member may still run on the
-// instance, and be missed.
+// completeHooks completes the termination lifecycle hooks of the groups for which the quorum gate is open. Until its hook is
+// completed, an instance may still run an etcd member that quorum depends on.
 func (r *Run) completeHooks(ctx context.Context, s Status) error {
 	for _, n := range s.Nodes {
 		if s.MayGo(n.Group).Answer != quorum.Proceed {
@@ -87,7 +89,7 @@ func (r *Run) completeHooks(ctx context.Context, s Status) error {
 		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 			return r.issuePermit(ctx, s, n.Group, disruption.Finish)
 		})
-		if err := r.Remover.CompleteHooks(ctx, n.Group, s.facts.Groups[n.Group.Name], s.joined); err != nil {
+		if err := r.Remover.CompleteHooks(ctx, n.Group, s.facts.Groups[n.Group.Name], s.kubeNodes); err != nil {
 			return err
 		}
 	}

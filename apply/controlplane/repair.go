@@ -15,25 +15,26 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Judgement is what is to be done about one group that is there and stays, within the rules of this run.
+// A Judgement is the repair decision for one existing group that the manifests keep, after this run's limits are applied.
 type Judgement struct {
 	Group  topology.AutoScalingGroup
 	Facts  repair.Group
 	Advice repair.Advice
-	// Err is why it could not be judged; the advice is to wait then.
+	// Err is set if the group could not be evaluated. The advice is then to wait.
 	Err error
 
-	// ends is set if the group's node is to be ended, and open if the gate lets that happen now.
-	ends, open bool
+	// terminates is set if this run handles the termination of the group's node. gateOpen is set if the quorum gate allows it
+	// now.
+	terminates, gateOpen bool
 }
 
-// NotJudged is the judgement of a group of which not enough is known.
+// NotJudged returns the decision to wait for a group that could not be evaluated because of err.
 func NotJudged(group topology.AutoScalingGroup, err error) Judgement {
 	reason := condition.Of(condition.GroupNotJudged, "group", group.Ref()).On(group.Ref())
 	return Judgement{Group: group, Err: err, Advice: repair.Advice{Verb: repair.Wait, Group: group.Ref(), Reason: reason}}
 }
 
-// A Repair is something that is wrong with a group, and what this run did about it.
+// A Repair is a problem of a group, and what this run did about it.
 type Repair struct {
 	repair.Advice
 	// Acted reports that something was changed.
@@ -42,7 +43,8 @@ type Repair struct {
 	Err error
 }
 
-// With adds what AWS answered to the reason.
+// With returns the repair with err added to its reason. Only an error that is not a wait or a postponement is also stored in
+// Err.
 func (done Repair) With(err error) Repair {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
@@ -62,26 +64,27 @@ func (done Repair) With(err error) Repair {
 	return done
 }
 
-// needsOperator reports that apply/node has handed a removal to an operator.
+// needsOperator reports whether the condition says that a node removal cannot continue without an operator.
 func needsOperator(c condition.Condition) bool {
 	return c.Code == condition.DrainOverdue || c.Code == condition.RemovalHalted || c.Code == condition.DrainNeedsKubernetes
 }
 
-// Repair checks the control plane, and does the next thing about each node that is broken. It costs no call more than a
-// check does while nothing is wrong.
+// Repair observes the control plane, and takes the next repair step for each broken node. While nothing is wrong it makes no
+// calls beyond the observation.
 func (r *Run) Repair(ctx context.Context) ([]Repair, error) {
-	seen, err := r.first(ctx)
+	seen, err := r.plannedOrFreshStatus(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if r.seen = &seen; seen.ReadOnly() && r.SuspendValidation != nil {
+	r.seen = &seen
+	if seen.ReadOnly() && r.SuspendValidation != nil {
 		r.SuspendValidation(ctx)
 	}
 	repairs := r.Follow(ctx, r.Judge(ctx, seen), r.Do)
 	return append(repairs, NotReleased(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
 }
 
-// NotReleased reports the error, if any, of returning a node to service.
+// NotReleased converts an error from returning a node to service into a repair to report. It returns nil for a nil error.
 func NotReleased(err error) []Repair {
 	if err == nil {
 		return nil
@@ -89,23 +92,24 @@ func NotReleased(err error) []Repair {
 	return []Repair{Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.NodeNotGivenBack)}}.With(err)}
 }
 
-// Judge judges each node when it is asked for, so that what was done about the one before counts.
+// Judge yields the repair decision for each node. It evaluates them lazily, so that each decision accounts for the action taken
+// on the previous one.
 func (r *Run) Judge(ctx context.Context, s Status) iter.Seq[Judgement] {
 	return func(yield func(Judgement) bool) {
 		for _, n := range s.Nodes {
 			_, exists := s.facts.Groups[n.Group.Name]
 			_, stays := r.Want.Get(n.Group)
-			if exists && stays && !yield(r.judge(ctx, s, n)) {
+			if exists && stays && !yield(r.judgeNode(ctx, s, n)) {
 				return
 			}
 		}
 	}
 }
 
-// judge lets an instance end only when the gate does, and only one in a run: what was seen of the others is true no longer
-// then.
-func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
-	facts, err := r.diagnose(ctx, s, n)
+// judgeNode returns the repair decision for one node. A termination becomes a wait if the quorum gate is closed. It also does if
+// this run has terminated another node, because the status is out of date then.
+func (r *Run) judgeNode(ctx context.Context, s Status, n Node) Judgement {
+	facts, err := r.gatherRepairFacts(ctx, s, n)
 	if err != nil {
 		return NotJudged(n.wanted, err)
 	}
@@ -113,28 +117,36 @@ func (r *Run) judge(ctx context.Context, s Status, n Node) Judgement {
 	if j.Advice.Verb != repair.End {
 		return j
 	}
-	r.broken = append(r.broken, n.Group)
+	r.brokenGroups = append(r.brokenGroups, n.Group)
 	verdict := s.MayGo(n.Group)
-	j.ends = !r.ended
-	j.open = verdict.Answer == quorum.Proceed
+	j.terminates = !r.terminatingBroken
+	j.gateOpen = verdict.Answer == quorum.Proceed
 	switch {
-	case !j.open:
+	case !j.gateOpen:
 		due := j.Advice.Reason
-		j.Advice.Verb, j.Advice.Reason = repair.Wait, verdict.Reason.On(n.Group).Begun(due.Since).Suffix(" (a repair waits for that: "+due.String()+")")
-	case r.ended:
-		j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
+		j.Advice.Verb = repair.Wait
+		j.Advice.Reason = verdict.Reason.On(n.Group).Begun(due.Since).Suffix(" (a repair waits for that: " + due.String() + ")")
+	case r.terminatingBroken:
+		j.Advice.Verb = repair.Wait
+		j.Advice.Reason = j.Advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
 	}
 	return j
 }
 
 // RequireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
 func (r *Run) RequireImage(ctx context.Context, j Judgement) Judgement {
-	version := map[repair.Verb]string{repair.End: j.Facts.Pinned, repair.Return: j.Facts.Pinned, repair.StepBack: j.Facts.Marks.Halt.Good}[j.Advice.Verb]
+	versionToLaunch := map[repair.Verb]string{
+		repair.End:      j.Facts.Pinned,
+		repair.Return:   j.Facts.Pinned,
+		repair.StepBack: j.Facts.Marks.Halt.Good,
+	}
+	version := versionToLaunch[j.Advice.Verb]
 	if version == "" || r.CheckImage == nil {
 		return j
 	}
 	if why := r.CheckImage(ctx, j.Group, version); why.Code != "" {
-		j.Advice.Verb, j.Advice.Reason = repair.Wait, why.Suffix(" (a repair waits for that: "+j.Advice.Reason.String()+")")
+		j.Advice.Verb = repair.Wait
+		j.Advice.Reason = why.Suffix(" (a repair waits for that: " + j.Advice.Reason.String() + ")")
 	}
 	return j
 }
@@ -155,15 +167,15 @@ func (r *Run) RequireLaunchable(ctx context.Context, group topology.AutoScalingG
 	return nil
 }
 
-// Follow does the next thing about each group that needs it, and reports what an operator needs to know.
-func (r *Run) Follow(ctx context.Context, judged iter.Seq[Judgement], do func(context.Context, Judgement) Repair) []Repair {
+// Follow calls do for each decision that needs action, and returns the repairs that an operator should know about.
+func (r *Run) Follow(ctx context.Context, decisions iter.Seq[Judgement], do func(context.Context, Judgement) Repair) []Repair {
 	var repairs []Repair
-	for j := range judged {
-		r.holdFor(j)
+	for j := range decisions {
+		r.blockRolloutsIfHalted(j)
 		switch {
 		case j.Err != nil:
 			repairs = append(repairs, Repair{Advice: j.Advice}.With(j.Err))
-		case j.ends || !j.Advice.Nothing():
+		case j.terminates || !j.Advice.Nothing():
 			repairs = append(repairs, do(ctx, j))
 		}
 	}
@@ -174,11 +186,11 @@ func (r *Run) Follow(ctx context.Context, judged iter.Seq[Judgement], do func(co
 	return repairs
 }
 
-// Do does what was advised about a group, of workers too: one AWS call that changes something, and rarely two. What it does
-// about instances is only about control-plane nodes.
+// Do carries out the advice for a control-plane or worker group, with one or rarely two AWS writes. It terminates only
+// control-plane instances: the caller handles those of workers.
 func (r *Run) Do(ctx context.Context, j Judgement) Repair {
-	if j.ends {
-		return r.endBroken(ctx, j)
+	if j.terminates {
+		return r.terminateBrokenNode(ctx, j)
 	}
 	done := Repair{Advice: j.Advice, Acted: j.Advice.Verb != repair.Wait}
 	var err error
@@ -190,22 +202,23 @@ func (r *Run) Do(ctx context.Context, j Judgement) Repair {
 	case repair.Detach, repair.ForceDetach:
 		err = r.Writer.Detach(r.withRecoveryPermits(ctx, disruption.Repair), j.Advice, j.Facts.Now)
 	case repair.Halt:
-		err = r.halt(ctx, j)
+		err = r.writeHaltMark(ctx, j)
 	case repair.StepBack:
 		err = r.Writer.StepBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.Good)
-	case repair.Wait, repair.Restore, repair.End, repair.Return: // boot files are restored before anything is judged
+	case repair.Wait, repair.Restore, repair.End, repair.Return: // boot files are restored before any group is evaluated
 	}
 	return done.With(err)
 }
 
-// withRecoveryPermits is for calls that take nothing from a running instance; see [disruption.Recovery].
+// withRecoveryPermits returns a context that permits calls which disrupt no running instance; see [disruption.Recovery].
 func (r *Run) withRecoveryPermits(ctx context.Context, phase disruption.Phase) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return r.CheckPause.Issue(ctx, disruption.Recovery, phase, time.Now())
 	})
 }
 
-// MarkEnded stands before the end of a broken instance: the mark is how the next reconcile knows the successor.
+// MarkEnded records on the group that a broken instance is terminated. Call it before the termination: the next reconcile uses
+// the mark to recognize the replacement.
 func (r *Run) MarkEnded(ctx context.Context, facts repair.Group, instance string) error {
 	if facts.Marks.Halt.Set() || facts.Marks.Ended.Instance == instance {
 		return nil

@@ -50,7 +50,7 @@ func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.
 		s.sites["b"].dead = true
 		s.minutes(14)
 		s.wantEnded("i-2b")
-		s.wantAdvice(condition.NodeHangsAgain)
+		s.wantAdvice(condition.ReplacementsFailing)
 
 		s.digest = "second"
 		s.reach(s.all("1"))

@@ -15,34 +15,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A replacement takes the node of one group further towards its wanted template. What is next is decided by
-// [rollout.Replacement.Next]; here the facts for it are gathered, and its moves are made.
+// A replacement replaces the node of one group. It gathers the facts from which [rollout.Replacement.Next] chooses the next
+// move, and executes that move.
 type replacement struct {
 	*Run
 	group topology.AutoScalingGroup
-	// broken is what is known of the group if its instance is ended for being broken, and nil for a roll.
+	// broken is set if the instance is terminated because it is broken. It is nil in a rollout.
 	broken *repair.Group
-	// remove is set if the members of the node are replaced, and is called in place of terminating the instance.
+	// remove is set if the node's etcd members get new volumes. It is called instead of terminating the instance.
 	remove func(context.Context, Removal) error
 
 	status  Status
-	mine    Node
+	node    Node
 	backups Backups
 	facts   rollout.Replacement
-	// blocked is what holds pods on the instance.
-	blocked kube.Progress
-	result  Result
+	// drainProgress is the result of the last drain step, including the pods that could not be evicted.
+	drainProgress kube.Progress
+	result        Result
 }
 
-// A Result is how far a replacement came.
+// A Result says how far a replacement got.
 type Result struct {
-	// Verdict is the gate's last answer; nil if it was not asked.
+	// Verdict is the last verdict of the quorum gate; nil if the gate was not checked.
 	Verdict *quorum.Verdict
 	// Acted reports that something was changed.
 	Acted bool
 }
 
-// Replace replaces a node by one of the wanted template, or waits for what keeps it from that.
+// Replace advances the replacement of a group's node with one from the desired launch template, as far as is safe now. It
+// returns a [*condition.WaitError] if a later reconcile has to continue.
 func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingGroup) (Result, error) {
 	if err := r.checkOneGroup(group.Ref()); err != nil {
 		return Result{}, err
@@ -51,171 +52,186 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 		return Result{}, err
 	}
 	p := &replacement{Run: r, group: group}
-	old, _ := r.old(group.Ref())
-	err := p.gather(ctx, s, old.ID, old.Zone)
+	old, _ := r.outdatedInstance(group.Ref())
+	err := p.gatherFacts(ctx, s, old.ID, old.Zone)
 	if err == nil {
-		err = p.haltedOrPaused()
+		err = p.checkHaltAndPause()
 		switch {
 		case err == nil:
-			err = p.goOn(ctx)
-		case p.facts.Leaving && !slices.Contains(r.broken, group.Ref()): // a repair goes on, and may take several reconciles
-			err = errors.Join(r.release(ctx, p.mine), err)
+			err = p.runMoves(ctx)
+		case p.facts.Leaving && !slices.Contains(r.brokenGroups, group.Ref()): // a broken node stays out: its repair continues
+			err = errors.Join(r.returnToService(ctx, p.node), err)
 		}
 	}
 	return p.result, err
 }
 
-// endBroken ends a broken node by the same moves: what can still be done for its data and its clients is done, and the gate
-// is asked again right before the end. Nothing rolls meanwhile, and no second one is ended.
-func (r *Run) endBroken(ctx context.Context, j Judgement) Repair {
+// terminateBrokenNode terminates a broken node with the same moves as a rollout. It takes snapshots, deregisters and drains
+// where that is still possible, and checks the gate again just before the termination. If the gate is open, this run starts no
+// rollout and terminates no second node.
+func (r *Run) terminateBrokenNode(ctx context.Context, j Judgement) Repair {
 	done := Repair{Advice: j.Advice}
-	if j.open {
-		r.ended = true
-		r.hold(j.Advice.Reason.Prefix(j.Group.Ref().String() + ": "))
+	if j.gateOpen {
+		r.terminatingBroken = true
+		r.blockRollouts(j.Advice.Reason.Prefix(j.Group.Ref().String() + ": "))
 	}
 	p := &replacement{Run: r, group: j.Group, broken: &j.Facts}
-	p.facts.Settled = true // its group makes the successor from what it makes instances from now
-	err := p.gather(ctx, *r.seen, j.Advice.Instance, r.seen.node(j.Group.Ref()).Zone)
+	p.facts.Settled = true // a repair keeps the group's current launch template
+	err := p.gatherFacts(ctx, *r.seen, j.Advice.Instance, r.seen.findNode(j.Group.Ref()).Zone)
 	if err == nil {
-		err = p.goOn(ctx)
+		err = p.runMoves(ctx)
 	}
 	done.Acted = p.result.Acted
-	if _, waits := errors.AsType[*condition.WaitError](err); waits && (!j.open || p.facts.Ended) {
-		return done // all is said already
+	if _, waits := errors.AsType[*condition.WaitError](err); waits && (!j.gateOpen || p.facts.Ended) {
+		return done // the advice already explains the wait
 	}
 	return done.With(err)
 }
 
-// goOn makes move after move until there is something to wait for. Each of them may be the last of this process. What
-// takes something away is done right after a check, or not before the next one.
-func (p *replacement) goOn(ctx context.Context) error {
+// runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is
+// stale, it is refreshed before a deregistration or a termination.
+func (p *replacement) runMoves(ctx context.Context) error {
 	for {
 		move := p.facts.Next()
 		switch {
 		case move.Verb == "":
-			return p.wait(move.Wait)
-		case (move.Verb == rollout.Deregister || move.Verb == rollout.Terminate) && p.status.old():
+			return p.waitError(move.Wait)
+		case (move.Verb == rollout.Deregister || move.Verb == rollout.Terminate) && p.status.isStale():
 			if err := p.checkAgain(ctx); err != nil {
 				return err
 			}
 		default:
-			if err := p.make(disruption.WithPermits(ctx, p.permitMove), move.Verb); err != nil {
+			if err := p.executeMove(disruption.WithPermits(ctx, p.permitMove), move.Verb); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// gather finds out all that a decision about an instance needs. Without one only the group's settings are written.
-func (p *replacement) gather(ctx context.Context, s Status, instance, zone string) error {
+// gatherFacts fills p.facts for the given instance. If instance is empty, only the group's settings are to be updated.
+func (p *replacement) gatherFacts(ctx context.Context, s Status, instance, zone string) error {
 	p.facts.ID = instance
 	p.facts.Zone = zone
-	p.judge(s)
+	p.updateFacts(s)
 	if instance == "" {
 		return nil
 	}
-	if p.mine.Instance != instance {
-		return &condition.WaitError{Reason: condition.Of(condition.InstanceLeft, "instance", instance).Prefix(p.progress()), Idle: true}
+	if p.node.Instance != instance {
+		return &condition.WaitError{Reason: condition.Of(condition.InstanceLeft, "instance", instance).Prefix(p.progressPrefix()), Idle: true}
 	}
 	var err error
-	if p.backups, err = p.Writer.Backups(ctx, p.status.etcds()); err != nil {
+	if p.backups, err = p.Writer.Backups(ctx, p.status.etcdNamesByVolumeID()); err != nil {
 		return err
 	}
-	p.facts.Backups = p.status.backups(p.backups, p.mine, p.Now())
+	p.facts.Backups = p.status.backupStates(p.backups, p.node, p.Now())
 	return nil
 }
 
-// judge reads a status: what the gate says, and how the instance is.
-func (p *replacement) judge(s Status) {
+// updateFacts updates p.facts from a status: the gate's verdict, and the health of the instance.
+func (p *replacement) updateFacts(s Status) {
 	if p.remove != nil {
 		s = s.assumeDown(p.group.Ref())
-		p.facts.ID = s.node(p.group.Ref()).Instance
-		defer p.judgeRemoval()
+		p.facts.ID = s.findNode(p.group.Ref()).Instance
+		defer p.adjustFactsForRemoval()
 	}
-	p.status, p.mine = s, s.node(p.group.Ref())
+	p.status = s
+	p.node = s.findNode(p.group.Ref())
 	verdict := s.MayGo(p.group.Ref())
 	p.result.Verdict = &verdict
 	p.facts.Open = verdict.Answer == quorum.Proceed
 	p.facts.Closed = verdict.Reason
-	if p.broken != nil && p.mine.recovered(p.broken.Marks.Halt.Set()) && !p.broken.FailedValidation() {
+	if p.broken != nil && p.node.isNoLongerBroken(p.broken.Marks.Halt.Set()) && !p.broken.FailedValidation() {
 		p.facts.Open = false
 		p.facts.Closed = condition.Of(condition.NoLongerBroken)
 	}
-	p.facts.OtherBroken = s.otherBroken(p.group.Ref())
-	p.facts.Unhealthy = len(p.mine.Faults) > 0
+	p.facts.OtherBroken = s.describeOtherFault(p.group.Ref())
+	p.facts.Unhealthy = len(p.node.Faults) > 0
 	p.facts.Repair = p.broken != nil
-	p.facts.Downtime = s.alone(p.mine)
-	p.facts.Leads, p.facts.Transfer = len(p.mine.Leads()) > 0, p.transferState(p.mine)
-	p.facts.Balancers = p.mine.Balancers
-	if p.mine.Instance == "" {
+	p.facts.Downtime = s.isOnlyNode(p.node)
+	p.facts.Leads = len(p.node.Leads()) > 0
+	p.facts.Transfer = p.transferState(p.node)
+	p.facts.Balancers = p.node.Balancers
+	if p.node.Instance == "" {
 		return
 	}
-	p.facts.Leaving = p.facts.ID != "" && !p.mine.Leaving.IsZero()
-	switch working := p.facts.Open && p.facts.ID != "" && !p.facts.Unhealthy && !p.facts.Repair; {
-	case working && s.ReadOnly():
+	p.facts.Leaving = p.facts.ID != "" && !p.node.Leaving.IsZero()
+	working := !p.facts.Unhealthy && !p.facts.Repair
+	removesWorkingNode := p.facts.Open && p.facts.ID != "" && working
+	switch {
+	case removesWorkingNode && s.ReadOnly():
 		p.facts.Closed = p.mayReplaceReadOnly(s)
 		p.facts.Open = p.facts.Closed.Code == ""
-	case working && !p.facts.Leaving:
+	case removesWorkingNode && !p.facts.Leaving:
 		p.facts.Closed = p.Validator.MayReplace(p.group.Ref(), p.facts.ID, true)
 		p.facts.Open = p.facts.Closed.Code == ""
 	}
 	p.facts.Node = rollout.Node{
-		Asked: p.Nodes != nil, Error: s.silent, Ready: p.mine.joined.Ready,
+		Asked: p.Nodes != nil, Error: s.kubeError, Ready: p.node.kubeNode.Ready,
 		Drained: p.facts.Node.Drained, Left: p.facts.Node.Left,
 	}
 }
 
-// recovered reports that an instance that was to end for being broken is no longer known to be.
-func (n Node) recovered(halted bool) bool {
+// isNoLongerBroken reports whether the health checks no longer justify terminating the instance. After a halted rollout two
+// failing checks justify it. Otherwise there must also be no check that succeeds.
+func (n Node) isNoLongerBroken(halted bool) bool {
 	if halted {
 		return !repair.Failing(n.witnesses)
 	}
 	return !repair.Condemned(n.witnesses)
 }
 
-// checkAgain takes the status anew, and the gate's answer with it.
+// checkAgain observes the control plane again and updates the facts. It returns a [*condition.WaitError] if the group's instance
+// is no longer the one being replaced.
 func (p *replacement) checkAgain(ctx context.Context) error {
 	fresh, err := p.Check(ctx)
 	if err != nil {
 		return err
 	}
-	p.judge(fresh)
-	if !p.facts.Down && (p.mine.Instance == "" || p.mine.Instance != p.facts.ID) {
+	p.updateFacts(fresh)
+	if !p.facts.Down && (p.node.Instance == "" || p.node.Instance != p.facts.ID) {
 		return condition.Wait(condition.Of(condition.InstanceLeft, "instance", p.facts.ID))
 	}
 	return nil
 }
 
-// wait tells what a replacement waits for, with how far the control plane is.
-func (p *replacement) wait(reason condition.Condition) error {
+// waitError turns the reason for waiting into the error of the step, and adds timing and progress. It returns nil for the zero
+// reason, and a [*condition.FailureError] if waiting cannot help.
+func (p *replacement) waitError(reason condition.Condition) error {
 	if reason.Code == "" {
 		return nil
 	}
 	if p.facts.LeaderStuck() {
 		return condition.Fail(reason)
 	}
-	if v := p.result.Verdict; p.broken == nil && v.Answer == quorum.Refuse && !p.facts.Open && reason.Same(v.Reason) {
+	if p.broken == nil && p.isRefusedByGate(reason) {
 		return condition.Fail(reason.Prefix("refused: "))
 	}
 	if !p.facts.Open {
-		reason = p.status.waitsFor(reason, p.group.Ref(), p.Now())
-	} else if p.mine.Instance != "" {
-		reason.Since = p.mine.Leaving
+		reason = p.status.addOtherNodeTiming(reason, p.group.Ref(), p.Now())
+	} else if p.node.Instance != "" {
+		reason.Since = p.node.Leaving
 	}
-	if b := p.blocked.Blocked; len(b) > 0 && b[0].Owner != "" {
+	if b := p.drainProgress.Blocked; len(b) > 0 && b[0].Owner != "" {
 		reason.Who = condition.Actor(b[0].Owner)
 	}
-	return condition.Wait(reason.Prefix(p.progress()))
+	return condition.Wait(reason.Prefix(p.progressPrefix()))
 }
 
-// progress counts the nodes that are as wanted and ready.
-func (p *replacement) progress() string {
+// isRefusedByGate reports whether reason is a refusal of the quorum gate, which time alone does not resolve.
+func (p *replacement) isRefusedByGate(reason condition.Condition) bool {
+	verdict := p.result.Verdict
+	return verdict.Answer == quorum.Refuse && !p.facts.Open && reason.Same(verdict.Reason)
+}
+
+// progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is
+// empty outside a rollout.
+func (p *replacement) progressPrefix() string {
 	if p.broken != nil || p.remove != nil {
 		return ""
 	}
 	done := 0
 	for _, n := range p.status.Nodes {
-		if _, old := p.old(n.Group); !old && n.Ready() {
+		if _, outdated := p.outdatedInstance(n.Group); !outdated && n.Ready() {
 			done++
 		}
 	}

@@ -14,19 +14,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Run is all that one reconcile does with the control plane. It remembers what this reconcile saw and did; the next one
-// checks again.
+// A Run holds what one reconcile has observed and done to the control plane. Nothing carries over to the next reconcile.
 type Run struct {
 	Observer
 	Input
 	// Writer and Remover are nil if a caller only wants to know what would be done.
 	Writer  Writer
 	Remover Remover
-	// Leadership is moved before a leader goes.
+	// Leadership transfers etcd leadership before the leader's instance is terminated.
 	Leadership Leadership
 	// Maintainer is nil if etcd cannot be maintained.
 	Maintainer Maintainer
-	// SuspendValidation, if set, is called before any node is judged if the Kubernetes API is read-only.
+	// SuspendValidation, if set, is called when the Kubernetes API is read-only, before any node is evaluated for repair.
 	SuspendValidation func(context.Context)
 	// CheckPause is called before each new disruption. If it is nil, none starts.
 	CheckPause disruption.PauseCheck
@@ -35,32 +34,31 @@ type Run struct {
 	// CheckImage returns a condition if a version of the group's launch template has a deregistered image.
 	CheckImage func(ctx context.Context, group topology.AutoScalingGroup, version string) condition.Condition
 
-	// seen is the control plane before the first step, and changed that something was done since.
+	// seen is the status before the first step. changed is set once this run has changed something.
 	seen    *Status
 	changed atomic.Bool
 	// reconfigured is the group whose settings the gate has allowed to change in this run.
 	reconfigured atomic.Pointer[topology.Ref]
-	// haltReason is why nothing rolls in this run, if so, halted that an author must resume it, and ended that a node is being
-	// ended because it is broken.
-	haltReason    condition.Condition
-	halted, ended bool
-	// noRoute is set if new nodes could not be observed while the API is read-only.
+	// haltReason is set if no rollout may proceed in this run. halted means that only an author can resume rollouts.
+	// terminatingBroken means that this run is terminating a broken node.
+	haltReason                condition.Condition
+	halted, terminatingBroken bool
+	// noRoute is set if the API is read-only and there is no direct route to etcd, so a new node could not be observed.
 	noRoute condition.Condition
-	// broken are the groups whose node is to be ended for that, or was begun to be.
-	broken []topology.Ref
+	// brokenGroups are the groups whose node is being terminated, or is waiting to be, because it is broken.
+	brokenGroups []topology.Ref
 }
 
-// Input is what a run goes by.
+// Input is the plan and the settings that a [Run] works from.
 type Input struct {
 	// Plan leads from Have to Want.
 	Plan       diff.Plan
 	Want, Have topology.Topology
-	// Marks are the tags by which the service remembers what it did about a group, as they were when the plan was made.
+	// Marks are the tags in which Quorate records rollouts and repairs of each group, as read when the plan was made.
 	Marks map[topology.Ref]topology.Tags
-	// Planned is how the control plane was seen when the steps were put in order; nil if it was not observed. It is believed for
-	// as long as what the run sees itself.
+	// Planned is the status that the steps were ordered by; nil if there is none. The run reuses it unless it is stale.
 	Planned *Status
-	// Digest stands for what the manifests say, and Paused is why nothing more is to be begun.
+	// Digest is the hash of the manifests. Paused is set, with the reason, if no new work may begin.
 	Digest string
 	Paused condition.Condition
 	// EndedHalts are the marks of halts that no longer count, by group.
@@ -73,7 +71,7 @@ type Input struct {
 	ConfirmCommit func(context.Context) error
 }
 
-// A Validator knows what has got worse since the rollout began; see apply/validation.
+// A Validator detects what has got worse in the cluster since the rollout began; see apply/validation.
 type Validator interface {
 	// MayReplace returns the zero condition if the replacement of a working instance may begin.
 	MayReplace(group topology.Ref, instance string, drains bool) condition.Condition
@@ -84,19 +82,19 @@ type Validator interface {
 	ChangedAddons() []string
 }
 
-// Writer changes what removes no node. Nothing of it asks whether it may: that was done.
+// Writer makes the AWS changes that remove no node. It does not check whether a change is safe: the caller does.
 type Writer interface {
 	Groups
 	Instances
 	Snapshots
-	// Detach takes a volume from a dead instance, as it was advised.
+	// Detach detaches a volume from a dead instance. The advice names both.
 	Detach(ctx context.Context, a repair.Advice, now time.Time) error
 }
 
-// Status is the control plane as it was seen when nothing had been done yet; if something was, or that is a while ago, it
-// is checked again.
+// Status returns the status from before the first step. It observes again if that is missing or stale, or if this run has
+// changed something.
 func (r *Run) Status(ctx context.Context) (Status, error) {
-	if r.seen != nil && !r.changed.Load() && !r.seen.old() {
+	if r.seen != nil && !r.changed.Load() && !r.seen.isStale() {
 		return *r.seen, nil
 	}
 	return r.Check(ctx)
@@ -107,15 +105,19 @@ func (r *Run) Check(ctx context.Context) (Status, error) {
 	return r.Observe(ctx, r.Plan.BeforeReplacements(r.Want))
 }
 
-// Seen is the control plane before the first step; nil if it was not observed.
+// Seen returns the status from before the first step, or nil if the control plane was not observed.
 func (r *Run) Seen() *Status { return r.seen }
 
-// Changed notes that something was changed, so that what was seen before counts no longer.
+// Changed records that this run has changed something, so that [Run.Status] observes again.
 func (r *Run) Changed() { r.changed.Store(true) }
 
-// first is the control plane as the plan saw it, if that was just now, and by all who can be asked.
-func (r *Run) first(ctx context.Context) (Status, error) {
-	if r.Planned == nil || r.Planned.old() || r.Nodes != nil && r.Planned.joined == nil {
+// plannedOrFreshStatus reuses the status from planning. It observes again if that is missing, is stale, or was taken without
+// Kubernetes although this run has access to it.
+func (r *Run) plannedOrFreshStatus(ctx context.Context) (Status, error) {
+	if r.Planned == nil || r.Planned.isStale() {
+		return r.Check(ctx)
+	}
+	if r.Nodes != nil && r.Planned.kubeNodes == nil {
 		return r.Check(ctx)
 	}
 	seen := *r.Planned
@@ -123,8 +125,8 @@ func (r *Run) first(ctx context.Context) (Status, error) {
 	return seen, nil
 }
 
-// old is the instance of a group that the plan replaces.
-func (r *Run) old(group topology.Ref) (topology.Instance, bool) {
+// outdatedInstance returns the instance of a group that the plan replaces, if there is one.
+func (r *Run) outdatedInstance(group topology.Ref) (topology.Instance, bool) {
 	for _, m := range r.Plan.Change(group).Old {
 		if m.Group == group {
 			return m.Instance, true

@@ -139,7 +139,7 @@ func TestAPauseLetsARollFinishTheNodeThatItBegan(t *testing.T) {
 
 func TestAnAnswerThatTimeDoesNotChangeIsARefusal(t *testing.T) {
 	s := plane("1a", "1b")
-	s.conclude()
+	s.deriveReadiness()
 	r := &Run{Observer: Observer{Now: func() time.Time { return noon }}}
 	_, err := r.Replace(t.Context(), s, s.Nodes[0].wanted)
 	if refused, is := err.(*condition.FailureError); !is || refused.Reason.Code != condition.QuorumWouldBeLost { //nolint:errorlint // nothing wraps it

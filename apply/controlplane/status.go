@@ -17,68 +17,70 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Status is the control plane at one moment, with all its sides: what AWS says of the instances, what etcd says of the
-// members, and Kubernetes of the nodes.
+// A Status is the state of the control plane at one moment. It combines the instances in AWS, the members in etcd and the nodes
+// in Kubernetes.
 type Status struct {
 	At time.Time
-	// Nodes has one for each wanted control-plane group, sorted by zone and name.
+	// Nodes has one entry for each desired control-plane group, sorted by zone and name.
 	Nodes []Node
 	// Etcd is one report for each etcd cluster, sorted by name.
 	Etcd []etcdclient.Report
 
 	facts Facts
-	// joined are the nodes that Kubernetes has, by instance; nil without access to it. silent says why it did not answer.
-	joined map[string]kube.Node
-	silent string
-	// asked is where the members of etcd were asked.
-	asked []etcdclient.Cluster
-	// rolling are the paces of the groups.
+	// kubeNodes are the Kubernetes nodes by instance ID; nil without access to Kubernetes. kubeError is set if listing them
+	// failed.
+	kubeNodes map[string]kube.Node
+	kubeError string
+	// probeTargets are the addresses at which the etcd members were probed.
+	probeTargets []etcdclient.Cluster
+	// rolling holds the rolling-update settings of each group.
 	rolling map[topology.Ref]topology.RollingUpdate
-	// known is when all of it was, by the computer's own clock; see [Status.old].
-	known time.Time
+	// probedAt is when etcd was probed, by the local clock; see [Status.isStale].
+	probedAt time.Time
 }
 
-// A Node is the control-plane node of one group as it is now.
+// A Node is the observed state of the control-plane node of one Auto Scaling group.
 type Node struct {
 	Group topology.Ref
 	Zone  string
-	// Instance is the EC2 instance id of the one live instance; empty if there is none or more.
+	// Instance is the ID of the group's only live EC2 instance. It is empty if the group has none, or several.
 	Instance string
-	// Address is the instance's private one; zero while it is unknown.
+	// Address is the private IP address of the instance; zero while it is unknown.
 	Address  netip.Addr
 	Launched time.Time
-	// Leaving is when it was begun to be taken out of service; zero if it was not.
+	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
-	// Missing is what AWS misses: the instance in service, volumes attached, targets healthy.
+	// Missing lists the readiness checks that fail in AWS: instance in service, volumes attached, targets healthy.
 	Missing []condition.Condition
-	// NotReady is Missing, and what etcd and Kubernetes miss. Empty means that the node has recovered.
+	// NotReady is Missing plus the checks that fail in etcd and Kubernetes. It is empty if the node is ready.
 	NotReady []condition.Condition
-	// Faults is what the instance lacks that was not taken from it to replace it, with members that are known to be
-	// unhealthy. A member of which nothing is known is no fault: then it must be observed first.
+	// Faults lists the problems in AWS that Quorate did not cause itself, and the etcd members that are known to be unhealthy. A
+	// member of unknown health is not a fault.
 	Faults []condition.Condition
-	// Balancers are the load balancers in front of the node, as they see its instance.
+	// Balancers has the state of the instance at each of its load balancers.
 	Balancers []rollout.Balancer
-	// Members are those of etcd, sorted by etcd cluster.
+	// Members are the etcd members on the node, sorted by etcd cluster.
 	Members []Member
 
 	wanted topology.AutoScalingGroup
-	// unmet is what AWS misses that Quorate did not take from the instance, and unattached what of it is about volumes.
-	unmet, unattached []condition.Condition
-	// withheld is what was taken from an instance that is to be replaced: its places at the load balancers. It keeps the
-	// node from being ready, and is no fault.
-	withheld []condition.Condition
-	// joined is the instance in Kubernetes, and unjoined what Kubernetes misses; zero without access to it.
-	joined   kube.Node
-	unjoined condition.Condition
-	// witnesses are those who were asked how the instance is, because it lacks something.
+	// awsProblems are the problems in AWS that Quorate did not cause. volumeProblems is the subset about etcd volumes.
+	awsProblems, volumeProblems []condition.Condition
+	// removalEffects are the results of Quorate taking the instance out of service, such as its deregistration from load
+	// balancers. They keep the node from being ready, but are not faults.
+	removalEffects []condition.Condition
+	// kubeNode is the instance's Node object, and kubeProblem says why it is not Ready. Both are zero without access to
+	// Kubernetes.
+	kubeNode    kube.Node
+	kubeProblem condition.Condition
+	// witnesses are the results of independent health checks. They are only collected for a node that has a problem.
 	witnesses []repair.Witness
-	// timed reports that it is written on the instance how long it took to become ready.
-	timed bool
+	// hasReadyAfterTag reports that the instance is tagged with how long it took to become ready.
+	hasReadyAfterTag bool
 	// transfers are the attempts to move etcd leadership off the instance.
 	transfers TransferAttempts
 }
 
-// A Member is the place of one etcd member on a control-plane node, and how the member is.
+// A Member is one etcd member on a control-plane node, with its observed health.
 type Member struct {
 	Etcd, Name string
 	Volume     topology.Ref
@@ -88,27 +90,27 @@ type Member struct {
 	// Reason says what keeps the member from being healthy.
 	Reason  string
 	Learner bool
-	// Behind is how many entries of the log the member has not applied yet, if it answered.
+	// Behind is how many raft log entries the member has yet to apply. It is 0 if the member did not answer.
 	Behind uint64
 	// Leads is true for the member that a majority agrees on as its leader.
 	Leads bool
 
-	// port is where it serves clients, and peer the host and port at which the other members reach it.
+	// port is the client port, and peer is the host and port of the peer URL.
 	port uint16
 	peer string
 }
 
-// Ready reports that nothing is missing.
+// Ready reports whether the node is ready in AWS, etcd and Kubernetes.
 func (n Node) Ready() bool { return len(n.NotReady) == 0 }
 
-// Unseen reports that its only fault is that it cannot be observed.
+// Unseen reports whether the node is not ready only because it could not be observed.
 func (n Node) Unseen() bool {
 	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.Unseen() })
 }
 
-// isNotReadyInKubernetes is false if Kubernetes does not answer.
+// isNotReadyInKubernetes reports whether the node is NotReady or has not joined. It is false if Kubernetes does not answer.
 func (n Node) isNotReadyInKubernetes() bool {
-	return n.unjoined.Code == condition.NodeNotReady || n.unjoined.Code == condition.NodeNotJoined
+	return n.kubeProblem.Code == condition.NodeNotReady || n.kubeProblem.Code == condition.NodeNotJoined
 }
 
 // Leads lists the etcd clusters whose leader is on this node.
@@ -122,38 +124,38 @@ func (n Node) Leads() []string {
 	return led
 }
 
-func (n Node) carries(etcd, member string) bool {
+func (n Node) hostsMember(etcd, member string) bool {
 	return slices.ContainsFunc(n.Members, func(m Member) bool { return m.Etcd == etcd && m.Name == member })
 }
 
-// Ready reports that every control-plane node is, and that the API accepts writes.
+// Ready reports whether all control-plane nodes are ready and the Kubernetes API accepts writes.
 func (s Status) Ready() bool {
 	return !s.ReadOnly() && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return !n.Ready() })
 }
 
-// Reached reports that some member of etcd could be asked how it is.
+// Reached reports whether at least one etcd member was observed to be healthy.
 func (s Status) Reached() bool {
 	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		return slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Healthy })
 	})
 }
 
-// Order is what decides which instance of the control plane goes first.
+// Order returns the facts that determine which control-plane node is replaced first.
 func (s Status) Order() order.Status {
-	now := order.Status{}
+	status := order.Status{}
 	for _, n := range s.Nodes {
-		place := order.Node{Begun: !n.Leaving.IsZero(), Leads: n.Leads()}
+		node := order.Node{Begun: !n.Leaving.IsZero(), Leads: n.Leads()}
 		if len(n.Faults) > 0 {
-			place.Unhealthy = n.Faults[0].String()
-		} else if n.isNotReadyInKubernetes() { // it keeps the gate closed for all others, and its replacement may be the cure
-			place.Unhealthy = n.unjoined.String()
+			node.Unhealthy = n.Faults[0].String()
+		} else if n.isNotReadyInKubernetes() { // it blocks the replacement of all other nodes, and replacing it may help
+			node.Unhealthy = n.kubeProblem.String()
 		}
-		now[n.Group] = place
+		status[n.Group] = node
 	}
-	return now
+	return status
 }
 
-// Quorum asks of each etcd cluster whether it stands as it is.
+// Quorum returns, for each etcd cluster, the quorum verdict with no member taken out.
 func (s Status) Quorum() []quorum.Verdict {
 	var verdicts []quorum.Verdict
 	for _, report := range s.Etcd {
@@ -162,30 +164,33 @@ func (s Status) Quorum() []quorum.Verdict {
 	return verdicts
 }
 
-// old reports that nothing may be taken out any more on the word of this status, or hardly: see [awsapi.PermitTTL].
-func (s Status) old() bool { return time.Since(s.known) > awsapi.PermitTTL/2 }
+// isStale reports whether the status is too old for a disruptive call. A permit expires [awsapi.PermitTTL] after the probe, and
+// half of that time is reserved for the call itself.
+func (s Status) isStale() bool { return time.Since(s.probedAt) > awsapi.PermitTTL/2 }
 
-// node is that of a group, or the zero one.
-func (s Status) node(group topology.Ref) Node {
+// findNode returns the node of a group, or the zero Node.
+func (s Status) findNode(group topology.Ref) Node {
 	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Group == group }); i >= 0 {
 		return s.Nodes[i]
 	}
 	return Node{}
 }
 
-// conclude says of each node and member how it is, once every witness was asked.
-func (s Status) conclude() {
+// deriveReadiness fills in the exported readiness and health fields of all nodes and members. Call it after all checks.
+func (s Status) deriveReadiness() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		n.Missing, n.NotReady, n.Faults = slices.Concat(n.unmet, n.withheld), s.notReady(*n), s.faults(*n)
+		n.Missing = slices.Concat(n.awsProblems, n.removalEffects)
+		n.NotReady = s.notReadyReasons(*n)
+		n.Faults = s.findFaults(*n)
 		for j := range n.Members {
-			s.hearOf(&n.Members[j])
+			s.setMemberHealth(&n.Members[j])
 		}
 	}
 }
 
-// hearOf joins a member with what was reported of it.
-func (s Status) hearOf(m *Member) {
+// setMemberHealth copies the probe result of a member from the report of its etcd cluster.
+func (s Status) setMemberHealth(m *Member) {
 	for _, r := range s.Etcd {
 		if r.Name != m.Etcd {
 			continue
@@ -202,52 +207,52 @@ func (s Status) hearOf(m *Member) {
 	}
 }
 
-// notReady is what keeps a node from being ready: everything AWS and Kubernetes miss, and every member on it that etcd
-// does not call a healthy voter.
-func (s Status) notReady(n Node) []condition.Condition {
-	return append(s.lacks(n), n.withheld...)
+// notReadyReasons returns everything that keeps a node from being ready, including Quorate's own removal of it from service.
+func (s Status) notReadyReasons(n Node) []condition.Condition {
+	return append(s.nodeProblems(n), n.removalEffects...)
 }
 
-// lacks is notReady without what was taken from an instance for its replacement.
-func (s Status) lacks(n Node) []condition.Condition {
-	reasons := slices.Concat(n.unmet, s.membersMissing(n))
-	if n.unjoined.Code != "" {
-		reasons = append(reasons, n.unjoined)
+// nodeProblems returns the problems of a node in AWS, etcd and Kubernetes, without those that its removal from service caused.
+func (s Status) nodeProblems(n Node) []condition.Condition {
+	reasons := slices.Concat(n.awsProblems, s.memberProblems(n))
+	if n.kubeProblem.Code != "" {
+		reasons = append(reasons, n.kubeProblem)
 	}
 	return reasons
 }
 
-// membersMissing says which members on a node are not healthy voters.
-func (s Status) membersMissing(n Node) []condition.Condition {
+// memberProblems returns a condition for each etcd member on the node that is not a healthy voter.
+func (s Status) memberProblems(n Node) []condition.Condition {
 	var reasons []condition.Condition
 	for _, r := range s.Etcd {
 		for _, member := range r.Members {
 			switch {
-			case !n.carries(r.Name, member.Name):
+			case !n.hostsMember(r.Name, member.Name):
 			case member.Learner:
 				reasons = append(reasons, condition.Of(condition.EtcdMemberLearner, "member", member.Name, "etcd", r.Name))
 			case member.Health != quorum.Healthy:
-				reasons = append(reasons, notHealthy(r, member))
+				reasons = append(reasons, memberHealthProblem(r, member))
 			}
 		}
 	}
 	return reasons
 }
 
-func (s Status) faults(n Node) []condition.Condition {
-	reasons := slices.Clone(n.unmet)
+// findFaults returns the node's problems in AWS, and a condition for each of its etcd members that is known to be unhealthy.
+func (s Status) findFaults(n Node) []condition.Condition {
+	reasons := slices.Clone(n.awsProblems)
 	for _, r := range s.Etcd {
 		for _, member := range r.Members {
-			if n.carries(r.Name, member.Name) && member.Health == quorum.Unhealthy {
-				reasons = append(reasons, notHealthy(r, member))
+			if n.hostsMember(r.Name, member.Name) && member.Health == quorum.Unhealthy {
+				reasons = append(reasons, memberHealthProblem(r, member))
 			}
 		}
 	}
 	return reasons
 }
 
-// notHealthy tells a member that is known to be unhealthy from one whose health is unknown.
-func notHealthy(r etcdclient.Report, member quorum.Member) condition.Condition {
+// memberHealthProblem returns the condition for an etcd member that is unhealthy, or whose health is unknown.
+func memberHealthProblem(r etcdclient.Report, member quorum.Member) condition.Condition {
 	why := r.Reasons[member.Name]
 	if why != "" {
 		why = ": " + why
@@ -258,34 +263,39 @@ func notHealthy(r etcdclient.Report, member quorum.Member) condition.Condition {
 	return condition.Of(condition.EtcdMemberUnhealthy, "member", member.Name, "etcd", r.Name, "why", why)
 }
 
-// ClusterID is that of an etcd cluster, in hexadecimal. It is empty unless the cluster was seen with quorum.
+// ClusterID returns the ID of an etcd cluster in hexadecimal. It is empty unless the cluster was seen with quorum.
 func (s Status) ClusterID(etcd string) string {
-	if id := s.report(etcd).ClusterID; id != 0 {
+	if id := s.etcdReport(etcd).ClusterID; id != 0 {
 		return fmt.Sprintf("%x", id)
 	}
 	return ""
 }
 
-// IsLeaderless is [etcdclient.Report.Leaderless].
-func (s Status) IsLeaderless(etcd string) bool { return s.report(etcd).Leaderless }
+// IsLeaderless reports whether members of the etcd cluster answered, but none of them had a leader.
+func (s Status) IsLeaderless(etcd string) bool { return s.etcdReport(etcd).Leaderless }
 
 // MemberNames returns the members that an etcd cluster lists, and those that are healthy. Both are empty without quorum.
 func (s Status) MemberNames(etcd string) (listed, healthy []string) {
-	for _, m := range s.report(etcd).Members {
+	for _, m := range s.etcdReport(etcd).Members {
 		if m.Health == quorum.Healthy {
 			healthy = append(healthy, m.Name)
 		}
 	}
-	return s.report(etcd).Listed, healthy
+	return s.etcdReport(etcd).Listed, healthy
 }
 
-// GroupOf is the group whose node carries a member; zero if there is none.
+// GroupOf returns the group whose node hosts an etcd member, or the zero Ref.
 func (s Status) GroupOf(etcd, member string) topology.Ref {
-	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.carries(etcd, member) }); i >= 0 {
+	if i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.hostsMember(etcd, member) }); i >= 0 {
 		return s.Nodes[i].Group
 	}
 	return topology.Ref{}
 }
 
-// EtcdCluster has the addresses at which the members of an etcd cluster were probed.
-func (s Status) EtcdCluster(name string) etcdclient.Cluster { return s.cluster(name) }
+// EtcdCluster returns the addresses at which the members of an etcd cluster were probed. An unknown cluster has no members.
+func (s Status) EtcdCluster(name string) etcdclient.Cluster {
+	if i := slices.IndexFunc(s.probeTargets, func(c etcdclient.Cluster) bool { return c.Name == name }); i >= 0 {
+		return s.probeTargets[i]
+	}
+	return etcdclient.Cluster{Name: name}
+}

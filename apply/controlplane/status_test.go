@@ -14,7 +14,7 @@ func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 	s.Etcd[1].Leader = "a"
 	s.Etcd[1].Reasons, s.Etcd[1].Behind = map[string]string{"b": "it is 900 log entries behind"}, map[string]uint64{"b": 900}
 	s.Etcd[0].Leader = "c"
-	s.being(1, "b", quorum.Unhealthy).missing("c", "volume/c.etcd-main is not attached").conclude()
+	s.being(1, "b", quorum.Unhealthy).missing("c", "volume/c.etcd-main is not attached").deriveReadiness()
 
 	a, b, c := s.Nodes[0], s.Nodes[1], s.Nodes[2]
 	if !a.Ready() || !slices.Equal(a.Leads(), []string{"main"}) {
@@ -34,7 +34,7 @@ func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 func TestALeaderThatNoMemberAgreesOnLeadsNothing(t *testing.T) {
 	s := plane("1a")
 	s.Nodes[0].Members = append(s.Nodes[0].Members, Member{Etcd: "main"}) // a member without a name
-	s.conclude()
+	s.deriveReadiness()
 	if led := s.Nodes[0].Leads(); len(led) > 0 {
 		t.Errorf("it leads %v", led)
 	}

@@ -15,7 +15,7 @@ func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all, err := r.Writer.Backups(ctx, s.etcds())
+	all, err := r.Writer.Backups(ctx, s.etcdNamesByVolumeID())
 	if err != nil {
 		return err
 	}
@@ -39,9 +39,10 @@ func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 	return condition.Wait(waits[0])
 }
 
-// startSnapshots takes a healthy voter. Without one it is unknown which member is ahead, so it takes all, and prunes none.
+// startSnapshots snapshots the volume of one healthy voter, and prunes old snapshots. Without a healthy voter it is unknown
+// which member has the newest data, so it snapshots all volumes of the etcd cluster and prunes nothing.
 func (r *Run) startSnapshots(ctx context.Context, s Status, all Backups, etcd string) error {
-	if from, found := s.source(etcd, Node{}); found {
+	if from, found := s.findSnapshotSource(etcd, Node{}); found {
 		if err := r.Writer.BackUp(ctx, from, s.facts.Volumes[from.Volume]); err != nil {
 			return err
 		}

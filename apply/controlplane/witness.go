@@ -16,49 +16,50 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// witnessLimit bounds the question to one API server.
-const witnessLimit = 5 * time.Second
+// apiServerTimeout bounds the readiness check of one API server.
+const apiServerTimeout = 5 * time.Second
 
-// hear asks the witnesses other than etcd about each instance that lacks something.
-func (o Observer) hear(ctx context.Context, s Status) {
+// collectWitnesses runs the health checks other than etcd's for each instance that has a problem.
+func (o Observer) collectWitnesses(ctx context.Context, s Status) {
 	for i, n := range s.Nodes {
-		if n.Instance != "" && len(s.lacks(n)) > 0 {
-			s.Nodes[i].witnesses = o.witnesses(ctx, s, n)
+		if n.Instance != "" && len(s.nodeProblems(n)) > 0 {
+			s.Nodes[i].witnesses = o.askWitnesses(ctx, s, n)
 		}
 	}
 }
 
-// hearMembers adds the word of etcd. A member of which nothing is heard, and that no other witness finds broken, is unknown
-// from here on: our own way to it may be cut.
-func (s Status) hearMembers() {
+// addEtcdWitnesses adds etcd's result to the witnesses of each instance that has a problem. Unless the witnesses confirm that
+// the instance is broken, its members that do not answer become unknown: Quorate's own connection to them may be down.
+func (s Status) addEtcdWitnesses() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		if n.Instance == "" || len(s.lacks(*n)) == 0 {
+		if n.Instance == "" || len(s.nodeProblems(*n)) == 0 {
 			continue
 		}
-		n.witnesses = slices.Insert(n.witnesses, 0, s.membersSay(*n))
-		if !repair.Condemned(n.witnesses) && !s.pastWitnesses(*n) {
-			s.doubtSilence(*n)
+		n.witnesses = slices.Insert(n.witnesses, 0, s.etcdWitness(*n))
+		if !repair.Condemned(n.witnesses) && !s.hasNoWitnessLeft(*n) {
+			s.markSilentMembersUnknown(*n)
 		}
 	}
 }
 
-// pastWitnesses reports that a node is on its way out and that no second witness is left: it was taken out of its load balancers,
-// and there is no access to Kubernetes. Doubt would last for ever, and decide nothing: the node goes whether its members are down
-// or only cut off, and the majority has answered without them.
-func (s Status) pastWitnesses(n Node) bool {
+// hasNoWitnessLeft reports whether a node is being removed and only etcd can still check it: it is deregistered from its load
+// balancers, and there is no access to Kubernetes. Treating its members as unknown would then block forever, for no gain. The
+// node is terminated whether they are down or only unreachable, and the majority has answered without them.
+func (s Status) hasNoWitnessLeft(n Node) bool {
 	registered := func(b rollout.Balancer) bool { return b.State == rollout.Registered }
-	return !n.Leaving.IsZero() && s.joined == nil && !slices.ContainsFunc(n.Balancers, registered)
+	return !n.Leaving.IsZero() && s.kubeNodes == nil && !slices.ContainsFunc(n.Balancers, registered)
 }
 
-// witnesses begins with those that cost nothing, and ends when they settle it.
-func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witness {
-	all := []repair.Witness{s.balancersSay(n), s.kubeletSays(n)}
-	says := func(word repair.Word) bool {
-		return slices.ContainsFunc(all, func(w repair.Witness) bool { return w.Says == word })
+// askWitnesses starts with the load balancers and the kubelet, which need no extra call. It goes on to the API server and EC2,
+// but stops once some check says healthy and none says unhealthy.
+func (o Observer) askWitnesses(ctx context.Context, s Status, n Node) []repair.Witness {
+	all := []repair.Witness{s.balancerWitness(n), s.kubeletWitness(n)}
+	anySays := func(result repair.Word) bool {
+		return slices.ContainsFunc(all, func(w repair.Witness) bool { return w.Says == result })
 	}
-	for _, ask := range []func(context.Context, Status, Node) repair.Witness{o.serverSays, o.cloudSays} {
-		if says(repair.Healthy) && !says(repair.Unhealthy) {
+	for _, ask := range []func(context.Context, Status, Node) repair.Witness{o.apiServerWitness, o.ec2Witness} {
+		if anySays(repair.Healthy) && !anySays(repair.Unhealthy) {
 			break
 		}
 		all = append(all, ask(ctx, s, n))
@@ -66,22 +67,25 @@ func (o Observer) witnesses(ctx context.Context, s Status, n Node) []repair.Witn
 	return all
 }
 
-// WorkerWitnesses are what AWS says of a worker: its load balancers, EC2 and Auto Scaling. The last two can only speak against it.
+// WorkerWitnesses returns the AWS health checks of a worker: its load balancers, EC2 and Auto Scaling. The last two never report
+// it as healthy.
 func (o Observer) WorkerWitnesses(ctx context.Context, group topology.AutoScalingGroup, instance string) ([]repair.Witness, error) {
 	facts, err := o.Reader.Facts(ctx, []string{group.Name}, nil, balancersOf(group))
 	s := Status{facts: facts}
 	n := Node{Instance: instance, wanted: group}
-	all := []repair.Witness{s.balancersSay(n), o.cloudSays(ctx, s, n)}
-	if slices.ContainsFunc(facts.Groups[group.Name].Instances, func(i GroupInstance) bool { return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending") }) {
+	all := []repair.Witness{s.balancerWitness(n), o.ec2Witness(ctx, s, n)}
+	isPending := func(i GroupInstance) bool { return i.ID == instance && strings.HasPrefix(i.Lifecycle, "Pending") }
+	if slices.ContainsFunc(facts.Groups[group.Name].Instances, isPending) {
 		all = append(all, repair.Witness{Name: "Auto Scaling", Says: repair.Unhealthy, Why: "its group has not put it into service"})
 	}
 	return all, err
 }
 
-func (s Status) doubtSilence(n Node) {
+// markSilentMembersUnknown changes the health of the node's members that did not answer from unhealthy to unknown.
+func (s Status) markSilentMembersUnknown(n Node) {
 	for _, r := range s.Etcd {
 		for i, member := range r.Members {
-			if r.Silent[member.Name] && member.Health == quorum.Unhealthy && n.carries(r.Name, member.Name) {
+			if r.Silent[member.Name] && member.Health == quorum.Unhealthy && n.hostsMember(r.Name, member.Name) {
 				r.Members[i].Health = quorum.Unknown
 				r.Reasons[member.Name] += "; Quorate's own connection to it may be down"
 			}
@@ -89,14 +93,14 @@ func (s Status) doubtSilence(n Node) {
 	}
 }
 
-// membersSay is the word of etcd: one member that is down speaks against the instance, and only all of them for it.
-func (s Status) membersSay(n Node) repair.Witness {
+// etcdWitness reports the instance as unhealthy if any of its etcd members is down, and as healthy if all of them are healthy.
+func (s Status) etcdWitness(n Node) repair.Witness {
 	w := repair.Witness{Name: "etcd"}
 	healthy := 0
 	for _, r := range s.Etcd {
 		for _, member := range r.Members {
 			switch {
-			case !n.carries(r.Name, member.Name):
+			case !n.hostsMember(r.Name, member.Name):
 			case member.Health == quorum.Unhealthy:
 				w.Says = repair.Unhealthy
 				w.Why = fmt.Sprintf("member %s of etcd %s is down", member.Name, r.Name)
@@ -112,48 +116,53 @@ func (s Status) membersSay(n Node) repair.Witness {
 	return w
 }
 
-// balancersSay is the word of those load balancers that know the instance and have asked it.
-func (s Status) balancersSay(n Node) repair.Witness {
+// balancerWitness reports the instance as healthy if any load balancer does, and otherwise as unhealthy if any does.
+func (s Status) balancerWitness(n Node) repair.Witness {
 	w := repair.Witness{Name: "load balancer"}
 	for _, ref := range balancersOf(n.wanted) {
 		switch s.facts.Targets[ref][n.Instance] {
 		case TargetHealthy:
-			w.Says, w.Why = repair.Healthy, "it is healthy at "+ref.String()
+			w.Says = repair.Healthy
+			w.Why = "it is healthy at " + ref.String()
 			return w
 		case TargetUnhealthy:
-			w.Says, w.Why = repair.Unhealthy, "it is unhealthy at "+ref.String()
-		case TargetDraining, TargetUnhealthyDraining: // it is not asked any more
+			w.Says = repair.Unhealthy
+			w.Why = "it is unhealthy at " + ref.String()
+		case TargetDraining, TargetUnhealthyDraining: // a draining target has no health check result
 		}
 	}
 	return w
 }
 
-// kubeletSays is the word of the instance's kubelet, as Kubernetes reports it.
-func (s Status) kubeletSays(n Node) repair.Witness {
+// kubeletWitness reports whether the instance is a Ready node in Kubernetes. The result is unknown if Kubernetes cannot be
+// asked.
+func (s Status) kubeletWitness(n Node) repair.Witness {
 	w := repair.Witness{Name: "node"}
 	switch {
-	case s.joined == nil:
+	case s.kubeNodes == nil:
 		w.Why = "there is no access to Kubernetes"
-	case s.silent != "":
-		w.Why = condition.Of(condition.KubernetesSilent, "why", s.silent).String()
-	case n.unjoined.Code == "":
+	case s.kubeError != "":
+		w.Why = condition.Of(condition.KubernetesSilent, "why", s.kubeError).String()
+	case n.kubeProblem.Code == "":
 		w.Says = repair.Healthy
 		w.Why = "its node is ready"
 	default:
-		w.Says, w.Why = repair.Unhealthy, n.unjoined.String()
+		w.Says = repair.Unhealthy
+		w.Why = n.kubeProblem.String()
 	}
 	return w
 }
 
-// serverSays is the word of the API server on the instance, which uses the members beside it, asked by another one.
-func (o Observer) serverSays(ctx context.Context, s Status, n Node) repair.Witness {
+// apiServerWitness checks the readiness of the API server on the instance, through another API server. That API server uses the
+// etcd members on its own instance, so its result also covers them.
+func (o Observer) apiServerWitness(ctx context.Context, s Status, n Node) repair.Witness {
 	w := repair.Witness{Name: "API server"}
-	if o.Nodes == nil || s.silent != "" {
+	if o.Nodes == nil || s.kubeError != "" {
 		return w
 	}
-	ctx, cancel := context.WithTimeout(ctx, witnessLimit)
+	ctx, cancel := context.WithTimeout(ctx, apiServerTimeout)
 	defer cancel()
-	api := o.Nodes.Readiness(ctx, cmp.Or(n.joined.Name, n.Instance))
+	api := o.Nodes.Readiness(ctx, cmp.Or(n.kubeNode.Name, n.Instance))
 	w.Why = api.Reason
 	switch {
 	case api.Ready:
@@ -165,13 +174,15 @@ func (o Observer) serverSays(ctx context.Context, s Status, n Node) repair.Witne
 	return w
 }
 
-// cloudSays is the word of EC2. It can only speak against an instance: that one runs says nothing of what runs on it.
-// A role that may not ask for status checks hears nothing.
-func (o Observer) cloudSays(ctx context.Context, s Status, n Node) repair.Witness {
+// ec2Witness reports the instance as unhealthy if an etcd volume is not attached, or if its EC2 status checks fail. It never
+// reports healthy, because a running instance says nothing about the software on it. Without the IAM permission for status
+// checks the result is unknown.
+func (o Observer) ec2Witness(ctx context.Context, s Status, n Node) repair.Witness {
 	w := repair.Witness{Name: "EC2"}
-	known := !slices.ContainsFunc(n.Members, func(m Member) bool { return s.facts.Volumes[m.Volume].ID == "" })
-	if known && len(n.unattached) > 0 {
-		w.Says, w.Why = repair.Unhealthy, n.unattached[0].String()
+	volumesExist := !slices.ContainsFunc(n.Members, func(m Member) bool { return s.facts.Volumes[m.Volume].ID == "" })
+	if volumesExist && len(n.volumeProblems) > 0 {
+		w.Says = repair.Unhealthy
+		w.Why = n.volumeProblems[0].String()
 		return w
 	}
 	impaired, err := o.Reader.Impaired(ctx, n.Instance)

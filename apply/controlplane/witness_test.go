@@ -82,17 +82,17 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 			s.Etcd[1].Silent["b"] = true
 			b, api := &s.Nodes[1], topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
 			b.Instance, b.wanted.TargetGroups = "i-b", []topology.Ref{api}
-			s.joined, s.silent, s.facts.Targets[api] = c.nodes, c.silent, map[string]TargetState{"i-b": c.target}
+			s.kubeNodes, s.kubeError, s.facts.Targets[api] = c.nodes, c.silent, map[string]TargetState{"i-b": c.target}
 			if c.detached {
-				b.unattached = []condition.Condition{worded("volume/b is not attached")}
+				b.volumeProblems = []condition.Condition{worded("volume/b is not attached")}
 			}
 			o := Observer{Reader: checked{checks: c.checks}}
 			if c.nodes != nil {
-				b.unjoined = s.nodeMissing("i-b")
+				b.kubeProblem = s.checkKubeNode("i-b")
 				o.Nodes = judged{says: c.api}
 			}
-			o.hear(t.Context(), s)
-			s.hearMembers()
+			o.collectWitnesses(t.Context(), s)
+			s.addEtcdWitnesses()
 
 			var said []string
 			for _, w := range s.Nodes[1].witnesses {
@@ -116,8 +116,8 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 	s := plane("1a", "1b", "1c").being(1, "b", quorum.Unhealthy)
 	b := &s.Nodes[1]
 	b.Instance = "i-b"
-	Observer{Reader: checked{checks: passed}}.hear(t.Context(), s)
-	s.hearMembers()
+	Observer{Reader: checked{checks: passed}}.collectWitnesses(t.Context(), s)
+	s.addEtcdWitnesses()
 	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.Condemned(b.witnesses) {
 		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.Condemned(b.witnesses))
 	}

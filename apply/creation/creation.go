@@ -1,8 +1,8 @@
-// Package creation answers: which resources has Quorate created that AWS does not show yet?
+// Package creation tracks the resources that Quorate has created but that AWS does not show yet.
 //
-// AWS's reads are eventually consistent, so a plan can ask for a resource that exists already. The applier therefore
-// writes every creation into a [Log] in the state store, and the planner removes it with [Log.Prune] once AWS shows the
-// resource. See docs/adr/0031-eventual-consistency-and-preflight.md. The package does no I/O.
+// AWS's reads are eventually consistent, so a plan can ask for a resource that already exists. The applier therefore records
+// every creation in a [Log] in the state store, and the planner removes the entry with [Log.Prune] once AWS shows the resource.
+// See docs/adr/0031-eventual-consistency-and-preflight.md. The package does no I/O.
 package creation
 
 import (
@@ -15,80 +15,83 @@ import (
 
 const (
 	// MaxLag is how long a read may lag behind a write. The EC2 guide, "Eventual consistency in the Amazon EC2 API",
-	// advises to retry for up to five minutes.
+	// recommends retrying for up to five minutes.
 	MaxLag = 5 * time.Minute
-	// margin covers the time that a request takes to reach AWS.
-	margin = 10 * time.Second
+	// requestMargin covers the time that a request takes to reach AWS.
+	requestMargin = 10 * time.Second
 )
 
-// An Entry is one creation.
+// An Entry records the creation of one resource.
 type Entry struct {
-	// ID is AWS's id of the resource. It is empty while the outcome is unknown: the request is about to be sent, its
-	// response was lost, or the process died.
+	// ID is the resource's AWS ID. It is empty while the outcome is unknown: the request is about to be sent, its response was
+	// lost, or the process died.
 	ID string `json:"id,omitempty"`
 	// Started is a time before the first request was sent.
 	Started time.Time `json:"started"`
-	// Expires is when AWS would show the resource if it existed.
+	// Expires is the time by which AWS must show the resource if it exists.
 	Expires time.Time `json:"expires"`
 }
 
-// Renew returns the entry, which may be zero, for a request that is about to be sent, or that AWS has just answered with the id.
+// Renew returns a copy of the entry with the given ID and a new expiry time. e may be zero. Call it with an empty ID before
+// sending a request, and with the ID when AWS has responded.
 func (e Entry) Renew(id string, now time.Time) Entry {
 	if e.Started.IsZero() {
 		e.Started = now
 	}
-	return Entry{ID: id, Started: e.Started, Expires: now.Add(MaxLag + margin)}
+	return Entry{ID: id, Started: e.Started, Expires: now.Add(MaxLag + requestMargin)}
 }
 
 // A Log holds the creations of one cluster.
 type Log map[topology.Ref]Entry
 
-// repeatable are the kinds of which AWS would create a second one, or refuse it with an error that is no conflict. All
-// others have a name or a range that AWS keeps unique.
-var repeatable = []topology.Kind{
+// repeatableKinds are the kinds for which a repeated request creates a duplicate, or fails with an error that is not
+// recognizable as a conflict. All other kinds have a name or CIDR that AWS keeps unique.
+var repeatableKinds = []topology.Kind{
 	topology.KindDHCPOptions, topology.KindVPC, topology.KindVPCCIDR, topology.KindInternetGateway, topology.KindEgressOnlyGateway,
 	topology.KindRouteTable, topology.KindElasticIP, topology.KindNATGateway, topology.KindVolume,
 }
 
-// Repeatable reports that a second request could create a second resource of the kind.
-func Repeatable(kind topology.Kind) bool { return slices.Contains(repeatable, kind) }
+// Repeatable reports whether repeating a create request could create a duplicate resource of this kind.
+func Repeatable(kind topology.Kind) bool { return slices.Contains(repeatableKinds, kind) }
 
-// Logged is false for the kinds in S3, whose reads are strongly consistent.
+// Logged reports whether creations of this kind are logged. Files in S3 are not, because S3's reads are strongly consistent.
 func Logged(kind topology.Kind) bool {
 	return kind != topology.KindStoreFile && kind != topology.KindStoreSecret
 }
 
-// Prune returns the entries that are neither shown by an observation that started at now, nor expired; nil for none.
+// Prune returns the entries that are still pending, or nil if there are none. It drops those that have expired or whose resource
+// is in observed. now is when that observation started.
 //
-// Once AWS shows everything that is known to exist, the age of those entries bounds its present lag. An entry with an
-// unknown outcome then expires after that time, so that a request that never arrived does not cost five minutes.
-func (l Log) Prune(shown topology.Topology, now time.Time) Log {
-	rest := Log{}
+// If AWS shows every resource that is known to have been created, the age of their entries is an upper bound on its current lag.
+// Entries with an unknown outcome then expire after that lag, so that a request that never arrived does not cost five minutes.
+func (l Log) Prune(observed topology.Topology, now time.Time) Log {
+	pending := Log{}
 	lag := time.Duration(0)
-	measured := false
+	lagMeasured := false
 	for ref, e := range l {
-		if _, found := shown.Get(ref); found {
+		if _, found := observed.Get(ref); found {
 			lag = max(lag, now.Sub(e.Started))
-			measured = true
+			lagMeasured = true
 		} else if now.Before(e.Expires) {
-			rest[ref] = e
+			pending[ref] = e
 		}
 	}
-	if measured && !slices.ContainsFunc(slices.Collect(maps.Values(rest)), func(e Entry) bool { return e.ID != "" }) {
-		for ref, e := range rest {
-			if sooner := now.Add(lag + margin); sooner.Before(e.Expires) {
+	stillLagging := slices.ContainsFunc(slices.Collect(maps.Values(pending)), func(e Entry) bool { return e.ID != "" })
+	if lagMeasured && !stillLagging {
+		for ref, e := range pending {
+			if sooner := now.Add(lag + requestMargin); sooner.Before(e.Expires) {
 				e.Expires = sooner
-				rest[ref] = e
+				pending[ref] = e
 			}
 		}
 	}
-	if len(rest) == 0 {
+	if len(pending) == 0 {
 		return nil
 	}
-	return rest
+	return pending
 }
 
-// With returns a copy of the log with the changes applied. A zero entry removes one.
+// With returns a copy of the log with the changes applied. A zero entry in changes deletes the entry for that resource.
 func (l Log) With(changes Log) Log {
 	merged := Log{}
 	maps.Copy(merged, l)

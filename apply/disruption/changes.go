@@ -11,21 +11,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// NeedsGate reports whether a change of an existing control-plane group must wait for its zone's turn and for the quorum
-// gate. That is every change, except those that applyHarmless lists.
+// NeedsGate reports whether a change to an existing control-plane group must wait for its zone's turn and for the quorum gate.
+// Every such change must, except those that applyHarmless lists.
 func NeedsGate(c diff.Change) bool {
 	want, wanted := c.Want.(topology.AutoScalingGroup)
 	have, exists := c.Have.(topology.AutoScalingGroup)
-	if !wanted || !exists || c.Effect == diff.Forbid || want.Role != topology.ControlPlane && have.Role != topology.ControlPlane {
+	if !wanted || !exists || c.Effect == diff.Forbid {
 		return false
 	}
-	// A Classic load balancer of the cluster is detached when it is deleted, which is a step of its own.
-	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownClassics(have)))
+	if want.Role != topology.ControlPlane && have.Role != topology.ControlPlane {
+		return false
+	}
+	// Ignore the removal of the cluster's own Classic load balancer. It is detached by the separate step that deletes it.
+	want.ClassicLoadBalancers = topology.SortRefs(slices.Concat(want.ClassicLoadBalancers, ownedClassicELBs(have)))
 	return c.Effect != diff.InPlace || !cmp.Equal(applyHarmless(have, want), want, cmpopts.EquateEmpty())
 }
 
-// applyHarmless is the table of harmless changes of a control-plane group: it returns have with those changes made. A
-// field that is not named here keeps its difference, and so needs the gate.
+// applyHarmless returns have with those changes from want that cannot disrupt a control-plane group. It is an allowlist: a
+// change to any field that is not named here needs the quorum gate.
 func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
 	next := Attach(have, want)
 	next.Tags = want.Tags
@@ -44,12 +47,12 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	return next
 }
 
-func ownClassics(g topology.AutoScalingGroup) []topology.Ref {
+func ownedClassicELBs(g topology.AutoScalingGroup) []topology.Ref {
 	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
 }
 
-// Attach returns have with the load balancers of want added, and none removed. A health check of type ELB that want does
-// not have is turned off, or a new load balancer could make Auto Scaling replace instances.
+// Attach returns have with the target groups and Classic load balancers of want added, and none removed. It also turns off the
+// ELB health check unless want has it, because a new load balancer could otherwise make Auto Scaling replace instances.
 func Attach(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
 	have.TargetGroups = topology.SortRefs(slices.Concat(have.TargetGroups, want.TargetGroups))
 	have.ClassicLoadBalancers = topology.SortRefs(slices.Concat(have.ClassicLoadBalancers, want.ClassicLoadBalancers))
@@ -57,14 +60,15 @@ func Attach(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
 	return have
 }
 
-// AddCapacity returns have with the changes of want that let it launch more instances from its current template. A
-// control-plane group gets them only if it is empty: that restores an etcd member, and adds none.
+// AddCapacity returns have with those changes from want that let it launch more instances from its current launch template.
+// empty says whether the group has no instances. A control-plane group is changed only if it is empty, because a launch then
+// restores an etcd member instead of adding one.
 func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.AutoScalingGroup {
 	if !empty && (want.Role == topology.ControlPlane || have.Role == topology.ControlPlane) {
 		return have
 	}
 	if want.Role == topology.ControlPlane && !slices.Equal(want.Zones, have.Zones) {
-		return have // its volumes are in the other zone
+		return have // the group is changing zones, and its etcd volumes are in the other one
 	}
 	have.Min = max(have.Min, want.Min)
 	have.Max = max(have.Max, want.Max)
@@ -75,13 +79,13 @@ func AddCapacity(have, want topology.AutoScalingGroup, empty bool) topology.Auto
 		have.Min = want.Min
 		have.Max = want.Max
 	}
-	if empty && have.WarmPool.IsZero() { // AWS allows no mixed instances policy beside a warm pool
+	if empty && have.WarmPool.IsZero() { // AWS allows no mixed instances policy together with a warm pool
 		have.Mixed = want.Mixed
 	}
 	return have
 }
 
-// ChangesKubernetesVersion reports whether a group is to launch another version of Kubernetes.
+// ChangesKubernetesVersion reports whether the change makes an existing group launch a different Kubernetes version.
 func ChangesKubernetesVersion(c diff.Change) bool {
 	want, wanted := c.Want.(topology.AutoScalingGroup)
 	have, exists := c.Have.(topology.AutoScalingGroup)

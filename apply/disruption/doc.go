@@ -1,4 +1,4 @@
-// Package disruption answers: which changes can remove capacity, and may this one be made now?
+// Package disruption identifies the changes that can remove capacity, and issues the permits that they need.
 //
 // The AWS clients of internal/awsapi reject a disruptive call unless its context has a permit. Code that has checked the
 // cluster attaches a source of permits with [WithPermits]:
@@ -8,5 +8,6 @@
 //	})
 //
 // permit.go has the permits and the pause check. changes.go lists the changes that are harmless; all others are
-// disruptive. docs/adr/0025-no-permit-no-disruption.md gives the reasons. irreversible.go says which changes cannot be undone.
+// disruptive. docs/adr/0025-no-permit-no-disruption.md gives the reasons.
+// irreversible.go identifies the changes that cannot be undone.
 package disruption

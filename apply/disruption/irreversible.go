@@ -19,17 +19,17 @@ func IsIrreversible(c diff.Change) bool {
 	if want.Role != topology.ControlPlane && want.Role != topology.APIServer {
 		return ChangesEtcdVersion(c)
 	}
-	to, _ := topology.Minor(want.KubernetesVersion)
-	older := func(version string) bool {
-		from, known := topology.Minor(version)
-		return known && from < to
+	targetMinor, _ := topology.Minor(want.KubernetesVersion)
+	isOlder := func(version string) bool {
+		minor, known := topology.Minor(version)
+		return known && minor < targetMinor
 	}
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	return older(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool { return older(m.KubernetesVersion) })
+	return isOlder(have.KubernetesVersion) || slices.ContainsFunc(c.Old, func(instance diff.OldInstance) bool { return isOlder(instance.KubernetesVersion) })
 }
 
-// EtcdVersions lists the versions that the state store tells etcd-manager to run, one for each etcd cluster in the order of
-// their paths, such as "3.6.5,3.6.5".
+// EtcdVersions returns the etcd versions that the state store tells etcd-manager to run, separated by commas, such as
+// "3.6.5,3.6.5". There is one for each etcd cluster, ordered by path.
 func EtcdVersions(t topology.Topology) string {
 	var versions []string
 	for _, f := range topology.Of[topology.StoreFile](t) {

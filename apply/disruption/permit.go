@@ -10,22 +10,23 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// An Issuer is the check that a permit rests on. internal/archtest lists the files that may name each one.
+// An Issuer names the safety check that justifies a permit. internal/archtest lists the files that may use each issuer.
 type Issuer string
 
 const (
-	// QuorumGate has found that etcd keeps its quorum without the instance of one control-plane group.
+	// QuorumGate issues permits after checking that etcd keeps its quorum without the instance of one control-plane group.
 	QuorumGate Issuer = "quorum gate"
-	// WorkerBudget has found that the call stays within the rolling update settings of a group without etcd members.
+	// WorkerBudget issues permits for groups without etcd members, within the limits of their rolling update settings.
 	WorkerBudget Issuer = "worker budget"
-	// Teardown deletes a cluster, or a resource that the manifests no longer have.
+	// Teardown issues permits to delete a cluster, or a resource that was removed from the manifests.
 	Teardown Issuer = "teardown"
-	// Stop takes all groups of a cluster to zero, as manifests with quorate.dev/allow-downtime ask.
+	// Stop issues permits to scale all groups of a cluster to zero, for manifests with quorate.dev/allow-downtime.
 	Stop Issuer = "stop"
-	// Restore stops the control plane for a restore that is on record. Only it, Stop and Teardown give up the quorum of several members.
+	// Restore issues permits to stop the control plane for a recorded etcd restore. Only Restore, Stop and Teardown may break
+	// the quorum of an etcd cluster with several members.
 	Restore Issuer = "restore"
-	// Recovery takes nothing from a running instance, and must work while the gate is closed: it rolls a group back to
-	// its previous template, or acts on an instance that EC2 reports as dead.
+	// Recovery issues permits to roll a group back to its previous launch template version, or to act on an instance that EC2
+	// reports as dead. Neither affects a running instance, and both must work while the quorum gate is closed.
 	Recovery Issuer = "recovery"
 )
 
@@ -41,8 +42,9 @@ const (
 	Finish
 )
 
-// PauseCheck reads the state store. It returns nil, or a [*condition.WaitError] whose code is [condition.Paused] if the
-// cluster is paused. Any other error means that the store cannot be read, and so does a nil PauseCheck.
+// PauseCheck reads the pause state from the state store. It returns nil if the cluster is not paused, and a
+// [*condition.WaitError] with the code [condition.Paused] if it is. Any other error means that the store cannot be read. A nil
+// PauseCheck is treated like an unreadable store.
 type PauseCheck func(ctx context.Context) error
 
 // Allow returns nil if a disruption in that phase may go ahead now, and otherwise a [*condition.WaitError].
@@ -53,10 +55,11 @@ func (check PauseCheck) Allow(ctx context.Context, phase Phase) error {
 	if check == nil {
 		return asWait(errors.New("no disruption starts, because the pause state cannot be checked"))
 	}
-	if err := check(ctx); err != nil && (phase != Repair || !IsPaused(err)) {
-		return asWait(err)
+	err := check(ctx)
+	if err == nil || (phase == Repair && IsPaused(err)) {
+		return nil
 	}
-	return nil
+	return asWait(err)
 }
 
 // IsPaused reports whether the error says that the cluster is paused.
@@ -65,7 +68,8 @@ func IsPaused(err error) bool {
 	return ok && wait.Reason.Code == condition.Paused
 }
 
-// asWait drops the error's type. Callers of the SDK would take a "not found" from a check for the result of their own call.
+// asWait converts an error to a [*condition.WaitError] that does not wrap the original. A [*condition.FailureError] is returned
+// as it is. Without this, callers of the SDK would mistake a "not found" from a permit check for the result of their own call.
 func asWait(err error) error {
 	if wait, ok := errors.AsType[*condition.WaitError](err); ok {
 		return &condition.WaitError{Reason: wait.Reason, Idle: true}
@@ -78,11 +82,11 @@ func asWait(err error) error {
 
 // Issue checks the pause and returns a permit. observedAt is when the issuer observed the cluster, by the local clock;
 // the permit expires [awsapi.PermitTTL] later. Errors are those of [PauseCheck.Allow].
-func (check PauseCheck) Issue(ctx context.Context, by Issuer, phase Phase, observedAt time.Time) (*Permit, error) {
+func (check PauseCheck) Issue(ctx context.Context, issuedBy Issuer, phase Phase, observedAt time.Time) (*Permit, error) {
 	if err := check.Allow(ctx, phase); err != nil {
 		return nil, err
 	}
-	return &Permit{issuer: by, expires: observedAt.Add(awsapi.PermitTTL)}, nil
+	return &Permit{issuer: issuedBy, expires: observedAt.Add(awsapi.PermitTTL)}, nil
 }
 
 // A Permit allows one disruptive AWS call. The zero value and nil allow none.
@@ -92,7 +96,8 @@ type Permit struct {
 	used    atomic.Bool
 }
 
-// Redeem implements [awsapi.Permit].
+// Redeem implements [awsapi.Permit]. It uses up the permit and returns its expiry time. It fails if the permit is nil, zero or
+// already used.
 func (p *Permit) Redeem(_ context.Context, operation string) (time.Time, error) {
 	if p == nil || p.issuer == "" || p.used.Swap(true) {
 		return time.Time{}, &awsapi.NoPermitError{Operation: operation}
@@ -100,7 +105,7 @@ func (p *Permit) Redeem(_ context.Context, operation string) (time.Time, error) 
 	return p.expires, nil
 }
 
-// A Source issues a permit at the moment of a call, or says why it cannot.
+// A Source issues a permit just before a disruptive call, or returns an error that explains why the call may not be made.
 type Source func(ctx context.Context) (*Permit, error)
 
 // Redeem implements [awsapi.Permit] with a new permit for each call.

@@ -1,7 +1,7 @@
-// Package monitor answers: what has got worse during this rollout, as far as this reconcile can see?
+// Package monitor does the I/O for validating a rollout.
 //
-// A [Monitor] reads nodes, pods, addons and checks once per reconcile, and keeps the record of apply/validation in the
-// state store. The decisions are those of [validation.Tracker].
+// A [Monitor] reads nodes, pods, addons and checks once per reconcile, and keeps the [validation.Record] in the state store.
+// [validation.Tracker] makes the decisions.
 package monitor
 
 import (
@@ -41,14 +41,14 @@ type Kubernetes interface {
 // Timeout bounds the requests for nodes, pods and addons. Listing the pods of a large cluster takes tens of seconds.
 const Timeout = time.Minute
 
-// A Monitor is the [validation.Tracker] of one reconcile, with its storage. It is safe for concurrent use once
+// A Monitor wraps the [validation.Tracker] of one reconcile, and stores its record. It is safe for concurrent use once
 // [Monitor.Observe] has returned.
 type Monitor struct {
-	// Kubernetes is nil without access to it. Records is required with it.
+	// Kubernetes is nil without access to the cluster's API. If it is set, Records is required.
 	Kubernetes Kubernetes
 	Records    Records
 	Checks     validation.Checks
-	// ReadOnly is for a caller that only asks what would be done. Nothing is saved then.
+	// ReadOnly keeps the monitor from saving the record. It is for callers that only report what would be done.
 	ReadOnly bool
 
 	nodes    map[string]kube.Node
@@ -56,15 +56,16 @@ type Monitor struct {
 	pods     []kube.Pod
 
 	mu sync.Mutex
-	// tracker is nil without access to Kubernetes, and if there is an err.
+	// tracker is nil without access to Kubernetes, and while err is set.
 	tracker *validation.Tracker
-	// saved is the record as the store has it.
+	// saved is the JSON of the record in the state store. It is used to skip writes that would change nothing.
 	saved []byte
 	// err is why the record could not be read or written. No replacement begins then.
 	err error
 }
 
-// Observe adds what Kubernetes says to the input. The baseline is on record before it returns.
+// Observe reads nodes, pods, addons and checks, and compares them with the stored record. Unless the monitor is read-only, it
+// saves the updated record, including a new baseline, before it returns.
 func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -79,16 +80,18 @@ func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 		m.err = errors.New("there is no store for the record of a rollout")
 		return
 	}
-	store := context.WithoutCancel(ctx) // Kubernetes may have used up the time
-	record, err := m.Records.Load(store)
-	if m.err = err; err != nil || m.ReadOnly && !record.Active {
+	storeCtx := context.WithoutCancel(ctx) // the Kubernetes request may have used up the timeout
+	record, err := m.Records.Load(storeCtx)
+	m.err = err
+	if err != nil || m.ReadOnly && !record.Active {
 		return
 	}
 	m.ReadWorkloads(ctx, &in, record)
 	m.pods = in.Pods
 	m.saved, _ = json.Marshal(record) // plain values; the worst outcome is a needless write
-	if m.tracker = validation.Observe(record, in); !m.ReadOnly {
-		m.save(store)
+	m.tracker = validation.Observe(record, in)
+	if !m.ReadOnly {
+		m.saveRecord(storeCtx)
 	}
 }
 
@@ -114,41 +117,47 @@ func (m *Monitor) ReadWorkloads(ctx context.Context, in *validation.Input, recor
 	}
 }
 
-// save gives up the tracker if that fails: what is decided must not rest on something that is forgotten. The caller holds m.mu,
-// or is alone.
-func (m *Monitor) save(ctx context.Context) {
+// saveRecord stores the tracker's record if it has changed. If that fails, it drops the tracker, so that no decision is based
+// on state that the next reconcile will not have. The caller holds m.mu, unless no step is running.
+func (m *Monitor) saveRecord(ctx context.Context) {
 	data, err := json.Marshal(m.tracker.Record)
 	if err == nil && !bytes.Equal(data, m.saved) {
 		err = m.Records.Save(ctx, m.tracker.Record)
 	}
-	if m.saved, m.err = data, err; err != nil {
+	m.saved = data
+	m.err = err
+	if err != nil {
 		m.tracker = nil
 	}
 }
 
-// Suspend is [validation.Tracker.Suspend]. The restarted time limits are on record before it returns.
+// Suspend treats health as unknown because etcd rejects writes, and saves the restarted time limits; see
+// [validation.Tracker.Suspend].
 func (m *Monitor) Suspend(ctx context.Context) {
 	if m.tracker == nil {
 		return
 	}
-	if m.tracker.Suspend(errors.New(condition.Of(condition.EtcdReadOnly).String())); !m.ReadOnly {
-		m.save(ctx)
+	m.tracker.Suspend(errors.New(condition.Of(condition.EtcdReadOnly).String()))
+	if !m.ReadOnly {
+		m.saveRecord(ctx)
 	}
 }
 
-func (m *Monitor) storeError() condition.Condition {
+// storeErrorCondition returns why the record could not be read or written, or zero if there was no error.
+func (m *Monitor) storeErrorCondition() condition.Condition {
 	if m.err == nil {
 		return condition.Condition{}
 	}
 	return condition.Of(condition.StateUnreadable, "why", awsapi.Explain(m.err))
 }
 
-// MayReplace is [validation.Tracker.MayReplace].
+// MayReplace returns the zero condition if the replacement of an instance may start, and otherwise what it waits for; see
+// [validation.Tracker.MayReplace].
 func (m *Monitor) MayReplace(group topology.Ref, instance string, drains bool) condition.Condition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.tracker == nil {
-		return m.storeError()
+		return m.storeErrorCondition()
 	}
 	return m.tracker.MayReplace(group, instance, drains)
 }
@@ -161,8 +170,8 @@ func (m *Monitor) RecordDrain(ctx context.Context, node kube.Node) error {
 		return nil
 	}
 	m.tracker.RecordDrain(node.Instance)
-	m.save(ctx)
-	return condition.WaitIdle(m.storeError())
+	m.saveRecord(ctx)
+	return condition.WaitIdle(m.storeErrorCondition())
 }
 
 // Update calls a method of the tracker, and stores what it has changed in the record. It returns a [*condition.WaitError]
@@ -173,15 +182,15 @@ func (m *Monitor) Update(ctx context.Context, method func(*validation.Tracker) c
 	var wait condition.Condition
 	if m.tracker != nil {
 		wait = method(m.tracker)
-		m.save(ctx)
+		m.saveRecord(ctx)
 	}
 	if m.err != nil {
-		wait = m.storeError()
+		wait = m.storeErrorCondition()
 	}
 	return condition.WaitIdle(wait)
 }
 
-// Health is what repairs need to know of a group.
+// Health returns the validation results that the repair rules need for a group.
 func (m *Monitor) Health(group topology.Ref) repair.Health {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -192,12 +201,16 @@ func (m *Monitor) Health(group topology.Ref) repair.Health {
 	overdue := t.Overdue(group)
 	halt := t.HaltCause(group)
 	return repair.Health{
-		Unproven: !t.IsGroupValidated(group), Overdue: overdue.Text, Instance: overdue.Instance, Since: overdue.Since,
-		HaltCause: halt.Long(), RollsBack: halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),
+		Unproven:  !t.IsGroupValidated(group),
+		Overdue:   overdue.Text,
+		Instance:  overdue.Instance,
+		Since:     overdue.Since,
+		HaltCause: halt.Long(),
+		RollsBack: halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),
 	}
 }
 
-// ChangedAddons are those of the rollout's record.
+// ChangedAddons returns the sorted names of the addons that the current rollout changes.
 func (m *Monitor) ChangedAddons() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,14 +220,15 @@ func (m *Monitor) ChangedAddons() []string {
 	return slices.Sorted(maps.Keys(m.tracker.Record.Addons))
 }
 
-// IsValidated is [validation.Tracker.IsValidated].
+// IsValidated reports whether an instance predates the rollout or has been validated since. It is true if there is no tracker.
 func (m *Monitor) IsValidated(instance string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.tracker == nil || m.tracker.IsValidated(instance)
 }
 
-// ExplainWait adds to a wait for a group's budget what its new instances lack.
+// ExplainWait adds detail to a wait for the canary or for the group's disruption budget: it says what the group's new
+// instances still lack. Other waits are returned unchanged.
 func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -222,7 +236,7 @@ func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) cond
 		return wait
 	}
 	switch why := m.tracker.AwaitNewInstances(group); {
-	case why.Who.Person(), m.tracker.HasFailingPod(group): // as a suffix, a commit status would cut it off
+	case why.Who.Person(), m.tracker.HasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
 	case why.Code != "":
 		return wait.Suffix(": "+why.String()).Lasting(why.Since, why.Until)
@@ -230,11 +244,13 @@ func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	return wait
 }
 
-// Waits is [validation.Tracker.Waits]. It is called when no step runs, and so is what follows.
+// Waits returns what keeps a rollout whose plan has been applied from being complete.
+//
+// Waits and the methods below it do not lock, so they must not be called while steps are running.
 func (m *Monitor) Waits() []condition.Condition {
 	switch {
 	case m.err != nil:
-		return []condition.Condition{m.storeError()}
+		return []condition.Condition{m.storeErrorCondition()}
 	case m.tracker == nil:
 		return nil
 	}
@@ -244,7 +260,7 @@ func (m *Monitor) Waits() []condition.Condition {
 // IsTracking reports whether the cluster was compared with a record.
 func (m *Monitor) IsTracking() bool { return m.tracker != nil }
 
-// Summarize is [validation.Tracker.Summarize]; zero unless [Monitor.IsTracking].
+// Summarize returns how the cluster compares with its baseline. The summary is zero unless [Monitor.IsTracking] is true.
 func (m *Monitor) Summarize() validation.Summary {
 	if m.tracker == nil {
 		return validation.Summary{}
@@ -252,17 +268,18 @@ func (m *Monitor) Summarize() validation.Summary {
 	return m.tracker.Summarize()
 }
 
-// FinishRollout ends the rollout on record, if there is one. It returns what to wait for if that could not be saved.
+// FinishRollout marks the recorded rollout as complete, if there is one. If the record cannot be saved, it returns that as a
+// wait.
 func (m *Monitor) FinishRollout(ctx context.Context) []condition.Condition {
 	if m.Kubernetes == nil && m.Records != nil {
-		// A rollout that ends unobserved leaves no baseline, or access to Kubernetes would revive it weeks later. If this
-		// fails, the next reconcile does it.
+		// Clear the record of a rollout that ends without access to Kubernetes. Otherwise the rollout would resume when access
+		// is granted, perhaps weeks later. If this write fails, the next reconcile repeats it.
 		_ = m.Records.Save(ctx, validation.Record{})
 	}
 	if m.tracker == nil || !m.tracker.Record.Active {
 		return nil
 	}
 	m.tracker.Finish()
-	m.save(ctx)
+	m.saveRecord(ctx)
 	return m.Waits()
 }

@@ -24,7 +24,8 @@ type cloud struct {
 	resources *resource.Client
 }
 
-// detachForSurge tags the instance first: one that left its group without a tag would run on, and no operator would know why.
+// detachForSurge detaches an instance so that its group launches a replacement. It tags the instance first: without the tag, a
+// detached instance would keep running, and no operator would know why.
 func (c cloud) detachForSurge(ctx context.Context, group, instance string) error {
 	if err := c.resources.Groups.TagInstance(ctx, instance, topology.TagDetachedFrom, group); err != nil {
 		return err
@@ -32,7 +33,7 @@ func (c cloud) detachForSurge(ctx context.Context, group, instance string) error
 	return c.detach(ctx, group, instance)
 }
 
-// detach makes the group launch another instance.
+// detach removes an instance from its group and keeps the desired capacity, so the group launches another instance.
 func (c cloud) detach(ctx context.Context, group, instance string) error {
 	_, err := c.clients.AutoScaling.DetachInstances(ctx, &autoscaling.DetachInstancesInput{
 		AutoScalingGroupName: &group, InstanceIds: []string{instance}, ShouldDecrementDesiredCapacity: aws.Bool(false),
@@ -40,19 +41,19 @@ func (c cloud) detach(ctx context.Context, group, instance string) error {
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
-// attach raises the group's desired capacity by one.
+// attach adds an instance to a group, which raises the group's desired capacity by one.
 func (c cloud) attach(ctx context.Context, group, instance string) error {
 	_, err := c.clients.AutoScaling.AttachInstances(ctx, &autoscaling.AttachInstancesInput{AutoScalingGroupName: &group, InstanceIds: []string{instance}})
 	return err
 }
 
-// terminateInEC2 waits for no lifecycle hook and no load balancer.
+// terminateInEC2 terminates an instance through EC2, which does not wait for lifecycle hooks or load balancers.
 func (c cloud) terminateInEC2(ctx context.Context, instance string) error {
 	_, err := c.clients.EC2.TerminateInstances(ctx, &ec2.TerminateInstancesInput{InstanceIds: []string{instance}})
 	return resource.IgnoreNotFound(err, resource.BusyWith("the instance"))
 }
 
-// terminateInGroup makes the group launch another instance, unless its desired capacity is decremented.
+// terminateInGroup terminates an instance through Auto Scaling. The group launches a replacement unless decrement is set.
 func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement bool) error {
 	_, err := c.clients.AutoScaling.TerminateInstanceInAutoScalingGroup(ctx, &autoscaling.TerminateInstanceInAutoScalingGroupInput{
 		InstanceId: &instance, ShouldDecrementDesiredCapacity: &decrement,
@@ -60,7 +61,7 @@ func (c cloud) terminateInGroup(ctx context.Context, instance string, decrement 
 	return resource.IgnoreNotFound(err, resource.GroupBusy)
 }
 
-// resize leaves the sizes that are nil as they are.
+// resize sets the minimum, maximum and desired size of a group. A nil size is left unchanged.
 func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desired *int32) error {
 	_, err := c.clients.AutoScaling.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{
 		AutoScalingGroupName: &group, MinSize: minSize, MaxSize: maxSize, DesiredCapacity: desired,
@@ -68,7 +69,8 @@ func (c cloud) resize(ctx context.Context, group string, minSize, maxSize, desir
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
-// deleteGroup waits until AWS has terminated the group's instances. AWS refuses to delete a group twice, so it checks first.
+// deleteGroup deletes a group, and returns a [*condition.WaitError] until AWS has terminated its instances. It reads the group
+// first, because AWS rejects a second request to delete it.
 func (c cloud) deleteGroup(ctx context.Context, group string) error {
 	found, err := c.resources.Groups.Find(ctx, group)
 	if err != nil || len(found) == 0 {
@@ -86,18 +88,19 @@ func (c cloud) deleteGroup(ctx context.Context, group string) error {
 	return condition.Wait(condition.Of(condition.InstancesEnding, "instances", "the group's instances"))
 }
 
-// completeHook lets an instance terminate that waits at a lifecycle hook.
+// completeHook completes a lifecycle hook, so that the instance waiting at it can terminate.
 func (c cloud) completeHook(ctx context.Context, group, hook, instance string) error {
 	_, err := c.clients.AutoScaling.CompleteLifecycleAction(ctx, &autoscaling.CompleteLifecycleActionInput{
 		AutoScalingGroupName: &group, LifecycleHookName: &hook, InstanceId: &instance, LifecycleActionResult: aws.String("CONTINUE"),
 	})
 	if awsapi.Code(err) == "ValidationError" && strings.Contains(awsapi.Explain(err), "No active Lifecycle Action") {
-		return nil // another handler answered, or its time was over
+		return nil // another handler has completed the hook, or it has timed out
 	}
 	return resource.WaitIfBusy(err, resource.GroupBusy)
 }
 
-// deregister takes an instance out of a target group or a Classic load balancer. id is its ARN or its name.
+// deregister removes an instance from a target group or a Classic load balancer. id is the ARN of the target group, or the
+// name of the load balancer.
 func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance string) (err error) {
 	if kind == topology.KindClassicELB {
 		_, err = c.clients.ClassicELB.DeregisterInstancesFromLoadBalancer(ctx, &classicelb.DeregisterInstancesFromLoadBalancerInput{
@@ -107,7 +110,7 @@ func (c cloud) deregister(ctx context.Context, kind topology.Kind, id, instance 
 		_, err = c.clients.ELB.DeregisterTargets(ctx, &elb.DeregisterTargetsInput{TargetGroupArn: &id, Targets: []elbtypes.TargetDescription{{Id: &instance}}})
 	}
 	if awsapi.Code(err) == "InvalidInstance" {
-		return nil // it has left the Classic load balancer meanwhile
+		return nil // the instance has already left the Classic load balancer
 	}
 	return resource.WaitIfBusy(err, resource.BalancerBusy)
 }

@@ -9,9 +9,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ControlPlane returns the moves of a control-plane node. The quorum gate issues their permits.
+// ControlPlane returns the calls that take a control-plane node out of service and terminate it. The quorum gate issues their
+// permits.
 func (r *Remover) ControlPlane() controlplane.Remover { return controlPlane{r} }
 
+// controlPlane implements [controlplane.Remover].
 type controlPlane struct{ r *Remover }
 
 func (c controlPlane) Deregister(ctx context.Context, balancer topology.Ref, instance string) error {

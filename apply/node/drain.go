@@ -18,24 +18,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// drainWorker takes one step in draining a worker. As in kops, no pod is evicted before the instance has left the load
-// balancers of its group.
+// drainWorker advances the drain of a worker, and returns what is left. As in kops, no pod is evicted before the instance has
+// left the load balancers of its group.
 func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker) (kube.Progress, error) {
 	r.inUse.add(w.ID)
 	if len(w.balancers) > 0 {
-		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil { // first, so that a restart finds the node and puts it back
+		// Cordon first: after a restart, that is how Quorate finds the node to register it again.
+		if err := r.cfg.Kubernetes.Cordon(ctx, w.node); err != nil {
 			return kube.Progress{}, err
 		}
-		left, err := r.deregisterWorker(ctx, w)
-		if err != nil || left != "" && !r.hasDrainedFor(w.node, r.cfg.Rolling[group].ForceAfter) {
-			return r.checkOverdue(group, w.node, kube.Progress{Balancer: left}), err
+		balancer, err := r.deregisterWorker(ctx, w)
+		if err != nil || balancer != "" && !r.hasDrainedFor(w.node, r.cfg.Rolling[group].ForceAfter) {
+			return r.flagOverdueDrain(group, w.node, kube.Progress{Balancer: balancer}), err
 		}
 	}
 	progress, err := r.drainNode(ctx, group, w.node)
 	if err != nil || len(progress.Leaving) == 0 {
 		return progress, err
 	}
-	// If that is not saved, no node is terminated or drained in this reconcile.
+	// The error can be ignored: if the record is not saved, no further node is terminated or drained in this reconcile.
 	_ = r.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
 		t.RecordEviction(w.ID)
 		return condition.Condition{}
@@ -43,16 +44,17 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 	return progress, nil
 }
 
-// drainNode takes one step in draining a node of any role.
+// drainNode advances the drain of a node of any role, and returns what is left.
 func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error) {
 	r.inUse.add(node.Instance)
 	settings := r.cfg.Rolling[group]
 	progress, err := r.cfg.Kubernetes.Drain(ctx, node, kube.DrainOptions{Unmanaged: settings.Unmanaged, ForceAfter: settings.ForceAfter})
-	return r.checkOverdue(group, node, progress), err
+	return r.flagOverdueDrain(group, node, progress), err
 }
 
-// checkOverdue leaves out a drain that will be forced: it needs no operator.
-func (r *Remover) checkOverdue(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
+// flagOverdueDrain records the group as overdue if the drain has exceeded its time limit. It also sets progress.Overdue,
+// unless the drain will be forced later and so needs no operator.
+func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
 	if settings := r.cfg.Rolling[group]; !progress.Empty() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
 		r.overdue.add(group.Name)
 		progress.Overdue = settings.ForceAfter == 0
@@ -60,14 +62,15 @@ func (r *Remover) checkOverdue(group topology.Ref, node kube.Node, progress kube
 	return progress
 }
 
-// hasDrainedFor is false for a zero duration.
+// hasDrainedFor reports whether the node has been draining for at least d. It returns false if d is zero.
 func (r *Remover) hasDrainedFor(node kube.Node, d time.Duration) bool {
 	return d > 0 && !node.Draining.IsZero() && r.cfg.Now().Sub(node.Draining) >= d
 }
 
-// deregisterWorker returns a load balancer that still has connections to the instance, if any. One that Quorate may not
-// change is left to Auto Scaling, which deregisters an instance when it terminates it.
-func (r *Remover) deregisterWorker(ctx context.Context, w worker) (left string, err error) {
+// deregisterWorker deregisters a worker from the load balancers of its group. It returns the name of one that still has
+// connections to the instance, or "" if none has. If Quorate may not change a load balancer, it is skipped: Auto Scaling
+// deregisters the instance at termination.
+func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnected string, err error) {
 	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
 	refs := sortedRefs(w.balancers)
 	states, err := r.cfg.Resources.Balancers.With(w.balancers).Health(ctx, refs)
@@ -77,20 +80,22 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (left string, 
 	for _, ref := range refs {
 		state := states[ref][w.ID]
 		if state != "" && state != controlplane.TargetDraining && state != controlplane.TargetUnhealthyDraining {
-			if err := r.aws.deregister(ctx, ref.Kind, w.balancers[ref], w.ID); isDenied(err) {
+			err := r.aws.deregister(ctx, ref.Kind, w.balancers[ref], w.ID)
+			if isDenied(err) {
 				continue
-			} else if err != nil {
+			}
+			if err != nil {
 				return "", fmt.Errorf("deregister from %s: %w", ref.Name, err)
 			}
 		}
 		if state != "" {
-			left = ref.Name
+			stillConnected = ref.Name
 		}
 	}
-	return left, nil
+	return stillConnected, nil
 }
 
-// registerWorker puts an instance that stays back into the load balancers of its group.
+// registerWorker registers an instance that returns to service with the load balancers of its group.
 func (r *Remover) registerWorker(ctx context.Context, instance string, balancers topology.Bindings) error {
 	b := r.cfg.Resources.Balancers.With(balancers)
 	for _, ref := range sortedRefs(balancers) {
@@ -110,8 +115,9 @@ func sortedRefs(ids topology.Bindings) (refs []topology.Ref) {
 	return topology.SortRefs(refs)
 }
 
-// workerBalancers are the load balancers that are attached to a group, by whomever. It returns none for a group that trusts
-// their health checks: Auto Scaling would terminate a deregistered instance in the middle of its drain.
+// workerBalancers returns all load balancers that are attached to a group, including those that Quorate did not attach. It
+// returns none if the group uses ELB health checks, because Auto Scaling would then terminate a deregistered instance in the
+// middle of its drain.
 func workerBalancers(live asgtypes.AutoScalingGroup) topology.Bindings {
 	ids := topology.Bindings{}
 	if strings.Contains(aws.ToString(live.HealthCheckType), "ELB") {

@@ -18,12 +18,12 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live co
 		if i.Lifecycle != "Terminating:Wait" || !joined || node.Draining.IsZero() {
 			continue
 		}
-		left, err := r.drainNode(ctx, group, node)
+		progress, err := r.drainNode(ctx, group, node)
 		if err != nil {
 			return err
 		}
-		if !left.Empty() {
-			continue // it was terminated while it was being drained
+		if !progress.Empty() {
+			continue // the instance was terminated in mid-drain, and still has pods
 		}
 		if err := r.completeOwnHooks(ctx, group, i.ID); err != nil {
 			return fmt.Errorf("let instance %s go, which is empty: %w", i.ID, err)
@@ -32,7 +32,8 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live co
 	return nil
 }
 
-// completeOwnHooks leaves other hooks of the group alone: they have a purpose that Quorate does not know.
+// completeOwnHooks completes the termination hooks that Quorate owns. It ignores the group's other hooks, because it does not
+// know their purpose.
 func (r *Remover) completeOwnHooks(ctx context.Context, group topology.Ref, instance string) (err error) {
 	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
 		if h.Group == group && h.Transition == topology.Terminating && h.Ownership == topology.Owned {

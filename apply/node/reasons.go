@@ -18,16 +18,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Roll does what is next for the old instances of a worker group. Surplus instances go first: they need no replacements.
+// Roll advances the replacement of a worker group's old instances. It removes surplus instances first, because they need no
+// replacements.
 func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
 	if len(r.cfg.Plan.Change(group.Ref()).Surplus()) > 0 {
 		return r.scaleDown(ctx, group)
 	}
-	all, workers, err := r.advanceDrains(ctx, group, r.IsOld)
+	state, workers, err := r.advanceDrains(ctx, group, r.IsOld)
 	if err != nil {
 		return false, err
 	}
-	m := removal{Remover: r, group: group, workers: workers, decision: r.onlyInFlightIfPaused(pace.Next(all), workers), phase: disruption.Start}
+	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Next(state), workers), phase: disruption.Start}
 	if r.cfg.Paused.Code == "" {
 		if m.waits, err = r.renewWarmPool(ctx, group); err != nil {
 			return false, err
@@ -42,7 +43,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 		if err := r.requireLaunchable(ctx, group, w); err != nil {
 			return err
 		}
-		if r.cfg.Proceeds && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods have a better place
+		if r.cfg.Proceeds && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
 			if err := taint(); err != nil {
 				return err
 			}
@@ -52,7 +53,8 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 	return m.run(ctx)
 }
 
-// requireLaunchable waits if the worker needs a successor, and the group's image is deregistered. The plan may rest on cached responses.
+// requireLaunchable returns a [*condition.WaitError] if the worker needs a replacement and the group's AMI is deregistered. It
+// checks again here because the plan may be based on cached responses.
 func (r *Remover) requireLaunchable(ctx context.Context, group topology.AutoScalingGroup, w worker) error {
 	if w.Detached {
 		return nil
@@ -64,18 +66,18 @@ func (r *Remover) requireLaunchable(ctx context.Context, group topology.AutoScal
 	return condition.WaitIdle(r.cfg.Resources.CheckImage(ctx, group, live.Pinned))
 }
 
-// scaleDown removes the surplus instances of a group, and its desired capacity goes down with each.
+// scaleDown removes the surplus instances of a group, and lowers the desired capacity with each one.
 func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
 	if err := r.cfg.Health.Update(ctx, (*validation.Tracker).RemovalHalt); err != nil {
 		return false, err
 	}
 	surplus := r.cfg.Plan.Change(group.Ref()).Surplus()
-	all, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.Among(surplus, m) })
+	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.Among(surplus, m) })
 	if err != nil {
 		return false, err
 	}
-	m := removal{Remover: r, group: group, workers: workers, decision: r.onlyInFlightIfPaused(pace.Retire(all), workers), phase: disruption.Start}
-	m.inBatches(ctx, func() error {
+	m := removal{Remover: r, group: group, workers: workers, decision: r.restrictIfPaused(pace.Retire(state), workers), phase: disruption.Start}
+	m.admitInBatches(ctx, func() error {
 		if err := r.AwaitCapacity(ctx, group.Ref()); err != nil {
 			return err
 		}
@@ -84,12 +86,12 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 	acted, err = m.run(ctx)
 	if m.isProgressing(err) {
 		r.inUse.add(group.Name)
-		r.scalesDown.Store(true)
+		r.scaleDownActive.Store(true)
 	}
 	return acted, err
 }
 
-// isProgressing takes the result of [removal.run]. It is false if the removal may stay where it is for long.
+// isProgressing reports whether the removal is likely to advance soon. err is the result of [removal.run].
 func (m *removal) isProgressing(err error) bool {
 	limit := m.cfg.Rolling[m.group.Ref()].RecoveryLimit()
 	wait, waits := errors.AsType[*condition.WaitError](err)
@@ -113,9 +115,10 @@ func (r *Remover) AwaitCapacity(ctx context.Context, group topology.Ref) error {
 	return r.cfg.Health.Update(ctx, (*validation.Tracker).AwaitCapacity)
 }
 
-// DeleteGroup drains the instances of a worker group, and then deletes it. mayDrain is asked if it has any.
+// DeleteGroup drains the instances of a worker group, and then deletes the group. If the group has instances, it calls
+// mayDrain first, and stops if that returns an error.
 func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
-	if err := r.emptyGroup(ctx, group, mayDrain); err != nil {
+	if err := r.drainGroup(ctx, group, mayDrain); err != nil {
 		return err
 	}
 	if err := r.cfg.CheckPause.Allow(ctx, disruption.Start); err != nil {
@@ -124,10 +127,16 @@ func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGro
 	return r.aws.deleteGroup(ctx, group.Name)
 }
 
-func (r *Remover) emptyGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
+// drainGroup drains and terminates the instances of a group. It returns nil once the group can be deleted.
+func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
 	live, err := r.groups.Live(ctx, group)
-	if err != nil || len(live.Instances)+len(r.cfg.Plan.Change(group.Ref()).Old) == 0 || aws.ToString(live.Status) != "" { // with a status, AWS deletes it already
+	if err != nil {
 		return err
+	}
+	isEmpty := len(live.Instances) == 0 && len(r.cfg.Plan.Change(group.Ref()).Old) == 0
+	isBeingDeleted := aws.ToString(live.Status) != "" // AWS sets a status only during deletion
+	if isEmpty || isBeingDeleted {
+		return nil
 	}
 	if err := mayDrain(ctx); err != nil {
 		return err
@@ -141,15 +150,16 @@ func (r *Remover) emptyGroup(ctx context.Context, group topology.AutoScalingGrou
 	return nil
 }
 
-// RollBack takes the instances of a group back to the template version that it is pinned to again.
+// RollBack replaces the instances of a failed rollout. The group must already be pinned to its previous launch template
+// version again.
 func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
-	back, ok := topology.Find[topology.AutoScalingGroup](r.cfg.Have, group.Ref())
+	pinned, ok := topology.Find[topology.AutoScalingGroup](r.cfg.Have, group.Ref())
 	if !ok {
 		return true, nil
 	}
-	spares := r.findSpares(back)
-	all, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool {
-		return m.Template != back.Template || m.Detached == group.Ref() && !slices.Contains(spares, m.ID)
+	spares := r.findSpares(pinned)
+	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool {
+		return m.Template != pinned.Template || m.Detached == group.Ref() && !slices.Contains(spares, m.ID)
 	})
 	if err != nil {
 		return true, err
@@ -159,15 +169,16 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 			r.inUse.add(w.ID) // the plan does not list it as old, and it must stay set aside
 		}
 	}
-	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(all), phase: disruption.Repair, spares: spares}
+	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(state), phase: disruption.Repair, spares: spares}
 	if slices.ContainsFunc(workers, func(w worker) bool { return w.Old && !w.Detached && w.Ready }) {
 		m.phase = disruption.Start // a pause stops the replacement of nodes that work
 	}
-	m.inBatches(ctx, func() error { return nil })
+	m.admitInBatches(ctx, func() error { return nil })
 	return m.run(ctx)
 }
 
-// findSpares returns the healthy workers that were detached for the surge of a rollout, one for each instance that is rolled back.
+// findSpares returns the IDs of healthy workers that a rollout detached for its surge, and that can be attached again. It
+// returns at most one for each instance that is rolled back.
 func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) {
 	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
 		if h.Group == group.Ref() && h.Transition == topology.Launching {
@@ -177,17 +188,18 @@ func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) 
 	failed := slices.DeleteFunc(topology.Members(group.Ref(), r.cfg.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
 	nodes, _ := r.cfg.Health.Nodes()
 	for _, m := range r.cfg.Instances {
-		works := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)
+		isHealthy := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)
 		isSpare := m.Detached == group.Ref() && m.Template == group.Template
-		if isSpare && works && len(spares) < len(failed) {
+		if isSpare && isHealthy && len(spares) < len(failed) {
 			spares = append(spares, m.ID)
 		}
 	}
 	return spares
 }
 
-// ReplaceUnjoined terminates a worker that never joined. It checks that again, because the judgement is as old as the plan.
-// A node that was ready for a moment may have pods, so it is drained. record is called before anything is changed.
+// ReplaceUnjoined terminates a worker that never joined the cluster. It first checks again that the worker is not ready,
+// because the decision is as old as the plan. A node that was briefly ready may have pods, so it is drained. record is called
+// before anything is changed.
 func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalingGroup, instance string, record func(context.Context) error) error {
 	_, workers, err := r.observeWorkers(ctx, group, r.IsOld, nil)
 	if err != nil {
@@ -205,24 +217,25 @@ func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalin
 	}
 	_, err = m.run(ctx)
 	if wait, waits := errors.AsType[*condition.WaitError](err); waits && wait.Reason.Code == condition.InstanceReplaced {
-		return nil // the repair says that
+		return nil // the repair itself reports the replacement
 	}
 	return err
 }
 
-// onlyInFlightIfPaused drops the actions on workers whose removal has not begun.
-func (r *Remover) onlyInFlightIfPaused(decision pace.Decision, workers []worker) pace.Decision {
+// restrictIfPaused returns the decision unchanged unless the cluster is paused. During a pause, it keeps only the actions on
+// workers that are already draining or detached.
+func (r *Remover) restrictIfPaused(decision pace.Decision, workers []worker) pace.Decision {
 	if r.cfg.Paused.Code == "" {
 		return decision
 	}
-	goesOn := pace.Decision{Wait: decision.Wait}
+	restricted := pace.Decision{Wait: decision.Wait}
 	for _, a := range decision.Actions {
 		if slices.ContainsFunc(workers, func(w worker) bool { return w.ID == a.Instance && (w.Draining || w.Detached) }) {
-			goesOn.Actions = append(goesOn.Actions, a)
+			restricted.Actions = append(restricted.Actions, a)
 		}
 	}
-	if len(goesOn.Actions) == 0 && len(decision.Actions) > 0 {
-		goesOn.Wait = r.cfg.Paused
+	if len(restricted.Actions) == 0 && len(decision.Actions) > 0 {
+		restricted.Wait = r.cfg.Paused
 	}
-	return goesOn
+	return restricted
 }

@@ -15,23 +15,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// launch is the scaling process that a scale-down suspends: an autoscaler would bring back what leaves.
-const launch = "Launch"
+// launchProcess is the Auto Scaling process that a scale-down suspends. Otherwise an autoscaler would replace the removed
+// instances.
+const launchProcess = "Launch"
 
-// suspendLaunches writes [topology.TagSuspended] first, so that the suspension is never forgotten. It leaves alone one that
-// is not Quorate's.
+// suspendLaunches suspends the group's Launch process. It writes [topology.TagSuspended] first, so that the suspension is
+// never forgotten. It does nothing if launches are already suspended, so it never takes over a user's suspension.
 func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
 	if !r.cfg.Proceeds || resource.GroupOf(live).Suspended {
 		return nil
 	}
 	name := aws.ToString(live.AutoScalingGroupName)
-	if err := r.groups.SetMark(ctx, name, topology.TagSuspended, launch); err != nil {
+	if err := r.groups.SetMark(ctx, name, topology.TagSuspended, launchProcess); err != nil {
 		return err
 	}
-	return r.groups.Suspend(ctx, name, []string{launch})
+	return r.groups.Suspend(ctx, name, []string{launchProcess})
 }
 
-// ResumeLaunches ends the suspensions that this reconcile has not used. It is called after the last step.
+// ResumeLaunches resumes launches in the groups that Quorate has suspended, unless this reconcile still needs the suspension.
+// It is called after the last step.
 func (r *Remover) ResumeLaunches(ctx context.Context) (errs error) {
 	for group, marks := range r.cfg.Marks {
 		if marks[topology.TagSuspended] != "" && !r.inUse.has(group.Name) {
@@ -49,28 +51,29 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 	if isDeleted := len(found) == 0 || aws.ToString(found[0].Status) != ""; isDeleted {
 		return nil
 	}
-	if err := r.groups.Resume(ctx, group, []string{launch}); err != nil {
+	if err := r.groups.Resume(ctx, group, []string{launchProcess}); err != nil {
 		return err
 	}
 	return r.groups.Unmark(ctx, group, []string{topology.TagSuspended})
 }
 
-// ReleaseNodes uncordons, registers and untaints the nodes that this reconcile has not used. It is called after the last step.
-// stalled says that no rollout will go on soon, as after a halt. The control-plane nodes for which busy is true are left alone.
+// ReleaseNodes uncordons, registers and untaints the nodes that this reconcile is not removing. It is called after the last
+// step. stalled means that no rollout will continue soon, as after a halt. Control-plane nodes for which busy returns true are
+// skipped.
 func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
 	nodes, _ := r.cfg.Health.Nodes()
 	untainted := 0
 	for _, m := range r.cfg.Instances {
 		node := r.withRemovalReason(nodes[m.ID], m)
-		serves := m.InService() || !m.Detached.IsZero() && !m.Gone()
-		if !serves || m.Role == topology.ControlPlane && busy(m) {
+		isServing := m.InService() || !m.Detached.IsZero() && !m.Gone()
+		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
-		goesSoon := r.cfg.Proceeds && !stalled && r.IsOld(m)
-		if r.isUnused(m, node, goesSoon) {
+		removedSoon := r.cfg.Proceeds && !stalled && r.IsOld(m)
+		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
-		if node.Tainted && !r.keepsTaint(m, node, goesSoon) && untainted < taintsPerRun {
+		if node.Tainted && !r.shouldKeepTaint(m, node, removedSoon) && untainted < taintsPerRun {
 			errs = errors.Join(errs, r.cfg.Kubernetes.SetTaint(ctx, node, false))
 			untainted++
 		}
@@ -78,32 +81,36 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	return errs
 }
 
-func (r *Remover) keepsTaint(m topology.Instance, node kube.Node, goesSoon bool) bool {
+// shouldKeepTaint reports whether a tainted node still needs its taint. removedSoon means that the plan is about to remove the
+// node.
+func (r *Remover) shouldKeepTaint(m topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
 	case r.tainted.has(m.ID), r.isStale(m): // a pod might never start on a stale node
 		return true
-	case !goesSoon, !node.HasTaint(), r.overdue.has(cmp.Or(m.Group, m.Detached).Name):
+	case !removedSoon, !node.HasTaint(), r.overdue.has(cmp.Or(m.Group, m.Detached).Name):
 		return false
 	}
-	return !node.Surplus || r.scalesDown.Load()
+	return !node.Surplus || r.scaleDownActive.Load()
 }
 
-// isUnused reports that a node has the marks of a drain that is not going on.
-func (r *Remover) isUnused(m topology.Instance, node kube.Node, goesSoon bool) bool {
+// hasAbandonedDrain reports whether a node is marked as draining or set aside, although no removal is working on it any more.
+func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
 	case r.inUse.has(m.ID):
 		return false
 	case node.Draining.IsZero():
 		return node.SetAside && !r.IsOld(m)
-	case goesSoon: // a short wait for something else does not undo a drain
+	case removedSoon: // a short wait for something else does not undo a drain
 		return r.hasDrainedFor(node, r.cfg.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
 	}
 	return true
 }
 
-// releaseWorker returns a node to service that was being drained.
+// releaseWorker returns a node that was being drained to service: it registers a worker with its load balancers again, and
+// uncordons the node.
 func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node kube.Node) error {
-	if group, attached := topology.Find[topology.AutoScalingGroup](r.cfg.Have, m.Group); attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
+	group, attached := topology.Find[topology.AutoScalingGroup](r.cfg.Have, m.Group)
+	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
 		live, err := r.groups.Live(ctx, group)
 		if err != nil {
 			return err
@@ -115,13 +122,15 @@ func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node k
 	return r.cfg.Kubernetes.Release(ctx, node)
 }
 
-// taintsPerRun keeps a step of a large group well within its timeout.
+// taintsPerRun limits how many taints are set or removed at once, which keeps the step of a large group well within its
+// timeout.
 const taintsPerRun = 100
 
-// taintOld makes the scheduler prefer other nodes to those that are replaced next, so that a pod moves only once.
+// taintOld taints the nodes that are about to be replaced. The scheduler then prefers other nodes, so that a pod moves only
+// once.
 func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 	todo := slices.DeleteFunc(slices.Clone(workers), func(w worker) bool {
-		isOldNode := w.Old && w.known && !w.Leaving
+		isOldNode := w.Old && w.hasNode && !w.Leaving
 		return !isOldNode || w.node.HasTaint()
 	})
 	for _, w := range todo[:min(len(todo), taintsPerRun)] {
@@ -133,19 +142,21 @@ func (r *Remover) taintOld(ctx context.Context, workers []worker) error {
 	return nil
 }
 
-// TaintStale taints the workers from before a restore. A pod might never start on them.
+// TaintStale taints the workers that were launched before an etcd restore, because pods might never start on them.
 func (r *Remover) TaintStale(ctx context.Context) error {
 	return r.taintInAllGroups(ctx, func(n kube.Node) bool { return n.Stale })
 }
 
-// taintInAllGroups does not go by the group whose turn it is: a pod that is evicted must land on none of these nodes.
+// taintInAllGroups taints the matching old nodes of every group, not only of the group that is being rolled. An evicted pod
+// must not land on any of them.
 func (r *Remover) taintInAllGroups(ctx context.Context, matches func(kube.Node) bool) error {
 	nodes, _ := r.cfg.Health.Nodes()
 	var workers []worker
 	for _, m := range r.cfg.Instances {
 		node, known := nodes[m.ID]
-		if node = r.withRemovalReason(node, m); matches(node) && r.IsOld(m) {
-			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, known: known})
+		node = r.withRemovalReason(node, m)
+		if matches(node) && r.IsOld(m) {
+			workers = append(workers, worker{Instance: pace.Instance{ID: m.ID, Old: true}, node: node, hasNode: known})
 		}
 	}
 	return r.taintOld(ctx, workers)

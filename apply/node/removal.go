@@ -19,15 +19,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A removal is what one reconcile does to the workers of one group, whatever the reason.
+// A removal takes workers of one group out of the cluster during one reconcile. Rollouts, scale-downs, rollbacks and repairs
+// all use it.
 type removal struct {
 	*Remover
 	group    topology.AutoScalingGroup
 	workers  []worker
 	decision pace.Decision
 
-	// These apply to a worker whose drain has not begun. admit returns nil or a wait, phase says how a pause affects it, and
-	// beforeDrain is called last.
+	// The next three fields apply, in this order, to a worker whose drain has not started. admit returns nil or a wait. phase
+	// determines whether a pause blocks the action. beforeDrain is called just before the drain starts.
 	admit       func(w worker, verb pace.Verb) error
 	phase       disruption.Phase
 	beforeDrain func(w worker) error
@@ -37,9 +38,9 @@ type removal struct {
 	waits []condition.Condition
 }
 
-// inBatches admits Ready nodes together, once the pods of the last batch run again and the gate is open. Other nodes run
-// nothing that could be lost.
-func (m *removal) inBatches(ctx context.Context, gate func() error) {
+// admitInBatches configures the removal to admit Ready nodes as one batch, once the pods of the previous batch run again and
+// gate returns nil. Nodes that are not Ready are always admitted, because they run nothing that could be lost.
+func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 	admitBatch := sync.OnceValue(func() error {
 		if err := m.cfg.Health.Update(ctx, (*validation.Tracker).AwaitLastBatch); err != nil {
 			return err
@@ -63,7 +64,7 @@ func (m *removal) inBatches(ctx context.Context, gate func() error) {
 	}
 }
 
-// run carries out the decision, and waits for the rest.
+// run performs the actions of the decision. It returns a [*condition.WaitError] for the work that remains.
 func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	for _, action := range m.decision.Actions {
 		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
@@ -89,12 +90,13 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 		return acted, nil
 	}
 	if i := slices.IndexFunc(m.waits, func(c condition.Condition) bool { return c.Code == condition.DrainOverdue }); i >= 0 {
-		return acted, condition.Wait(m.waits[i]) // alone, so that no status cuts off the remedy
+		return acted, condition.Wait(m.waits[i]) // returned alone, so that a commit status does not truncate its remedy
 	}
 	return acted, condition.Wait(condition.Join(m.waits))
 }
 
-// admitAction returns what may be done to the worker now, or a wait.
+// admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a stuck
+// drain is set aside instead of continued.
 func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
 	switch paused := m.cfg.Paused.Code != ""; {
 	case paused && w.Draining && m.isStuck(ctx, w):
@@ -104,7 +106,7 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	case paused && w.Blocked:
 		return verb, condition.WaitIdle(m.cfg.Paused)
 	}
-	if w.Ready { // AWS has not put any other into service, or has found it dead
+	if w.Ready { // other instances are not in service yet or are dead, so they need no drain
 		if err := m.requireKubernetes(m.group); err != nil {
 			return verb, err
 		}
@@ -118,7 +120,7 @@ func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pa
 	return verb, m.beforeDrain(w)
 }
 
-// isStuck reports that the removal of a worker may not end by itself.
+// isStuck reports whether the removal of a worker is blocked by its drain, or by an evicted pod that does not run again.
 func (m *removal) isStuck(ctx context.Context, w worker) bool {
 	wait, _ := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w))
 	return w.progress.IsStuck() || wait != nil && wait.Reason.Code == condition.HealthPending
@@ -128,9 +130,9 @@ func (m *removal) awaitEvictedPods(ctx context.Context, w worker) error {
 	return m.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition { return t.AwaitEvictedPods(w.ID) })
 }
 
-// runAction carries out one action, and says what is waited for.
+// runAction performs one action on a worker, and returns the condition that the group then waits for.
 func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reason condition.Condition, err error) {
-	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observed })
+	ctx = m.WithPermits(ctx, disruption.Finish, func() time.Time { return w.observedAt })
 	switch verb {
 	case pace.Detach:
 		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Name, w.ID)
@@ -139,10 +141,10 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 			return reason, err
 		}
 		left := cmp.Or(w.progress.Sentence(), "it is schedulable again")
-		return condition.Of(condition.InstancePostponed, "instance", w.ID, "left", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
+		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
 	case pace.Replace, pace.End:
 	}
-	if w.known && !w.asked {
+	if w.hasNode && !w.drainAdvanced {
 		if w.progress, err = m.drainWorker(ctx, m.group.Ref(), w); err != nil {
 			return reason, err
 		}
@@ -163,7 +165,8 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
 }
 
-// terminateSurplus keeps the drained node until its pods run elsewhere. If they never do, it is their way back.
+// terminateSurplus terminates a drained surplus worker, and lowers the group's desired capacity. It keeps the node until its
+// pods run elsewhere, so that they can return to it if they never do.
 func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Condition, error) {
 	if wait, waits := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w)); waits {
 		return wait.Reason, nil
@@ -179,8 +182,8 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 	if err := m.suspendLaunches(ctx, live); err != nil {
 		return reason, err
 	}
-	if left := aws.ToInt32(live.DesiredCapacity) - 1; left >= 0 && left < aws.ToInt32(live.MinSize) {
-		if err := m.aws.resize(ctx, m.group.Name, &left, nil, nil); err != nil {
+	if remaining := aws.ToInt32(live.DesiredCapacity) - 1; remaining >= 0 && remaining < aws.ToInt32(live.MinSize) {
+		if err := m.aws.resize(ctx, m.group.Name, &remaining, nil, nil); err != nil {
 			return reason, err
 		}
 	}
@@ -188,7 +191,7 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 }
 
 // swapForSpare attaches a spare, which raises the desired capacity, and terminates the worker, which lowers it again. After a
-// crash in between, the group has one instance more, and the next plan scales it down.
+// crash in between, the group has one instance too many, and the next plan scales it down.
 func (m *removal) swapForSpare(ctx context.Context, w worker) error {
 	spare := m.spares[0]
 	m.spares = m.spares[1:]
@@ -196,21 +199,21 @@ func (m *removal) swapForSpare(ctx context.Context, w worker) error {
 	if err != nil {
 		return err
 	}
-	full := aws.ToInt32(live.DesiredCapacity) >= aws.ToInt32(live.MaxSize)
-	if full {
+	atMaxSize := aws.ToInt32(live.DesiredCapacity) >= aws.ToInt32(live.MaxSize)
+	if atMaxSize {
 		if err := m.aws.resize(ctx, m.group.Name, nil, new(aws.ToInt32(live.MaxSize)+1), nil); err != nil {
 			return err
 		}
 	}
 	attachErr := m.aws.attach(ctx, m.group.Name, spare)
 	if awsapi.Postponed(attachErr) {
-		return attachErr // it may have been attached
+		return attachErr // the spare may have been attached anyway
 	}
-	// If AWS has refused, the group launches a successor, and the spare is replaced later.
+	// If AWS refused to attach the spare, the group launches a replacement instead, and the spare is replaced later.
 	if err := m.aws.terminateInGroup(ctx, w.ID, attachErr == nil); err != nil {
 		return err
 	}
-	if full {
+	if atMaxSize {
 		err = m.aws.resize(m.WithPermits(ctx, disruption.Finish, time.Now), m.group.Name, nil, live.MaxSize, nil)
 	}
 	if attachErr == nil {

@@ -1,18 +1,18 @@
-// Package node answers: how does a node leave the cluster?
+// Package node drains nodes and removes them from the cluster.
 //
 // It is the only package that cordons, deregisters, drains, detaches or terminates a node, lowers a desired capacity, or
 // deletes a group. internal/archtest enforces that. Start with [Remover].
 //
-// Every reason to remove a worker leads to one procedure (removal.go), with these rules:
+// Workers are removed by one procedure (removal.go), whatever the reason. It follows these rules:
 //
-//   - It goes at the pace that apply/pace allows, and only Ready nodes count as capacity.
+//   - apply/pace limits how many workers are removed at once, and only Ready nodes count as capacity.
 //   - After each batch, every evicted workload has as many ready pods as before; see apply/validation.
-//   - A drain that outlasts its limit goes on, and is handed to an operator.
-//   - Without access to Kubernetes no running worker goes, unless the manifests allow that.
-//   - What is suspended, cordoned, tainted or deregistered is given back once it is not in use (release.go).
+//   - A drain that exceeds its time limit continues, and is reported to an operator.
+//   - Without access to Kubernetes, no running worker is removed unless the manifests allow that.
+//   - Every suspension, cordon, taint and deregistration is undone once it is no longer needed (release.go).
 //
-// apply/controlplane decides when a control-plane node may go, and makes
-// its moves through [Remover.ControlPlane]. An operation that must skip the drain says so with [Remover.WithoutDrain].
+// apply/controlplane decides when a control-plane node may be removed, and removes it through [Remover.ControlPlane].
+// An operation that must skip the drain uses [Remover.WithoutDrain].
 package node
 
 import (
@@ -37,21 +37,23 @@ import (
 type Kubernetes interface {
 	// Nodes lists the nodes by EC2 instance ID.
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
-	// Cordon begins a drain without evicting anything. Drain takes one step in it, and says what is left.
+	// Cordon starts a drain without evicting any pod.
 	Cordon(ctx context.Context, node kube.Node) error
+	// Drain advances a drain, and returns what is left.
 	Drain(ctx context.Context, node kube.Node, options kube.DrainOptions) (kube.Progress, error)
-	// SetAside gives a node that cannot be drained now back to the scheduler, and Release one that stays.
+	// SetAside uncordons a node that cannot be drained now, and marks it for a later attempt.
 	SetAside(ctx context.Context, node kube.Node) error
+	// Release uncordons a node that is no longer to be removed.
 	Release(ctx context.Context, node kube.Node) error
-	// SetTaint makes the scheduler prefer other nodes, or ends that.
+	// SetTaint adds or removes the taint that makes the scheduler prefer other nodes.
 	SetTaint(ctx context.Context, node kube.Node, tainted bool) error
 }
 
-// Config is what a [Remover] works with.
+// Config configures a [Remover].
 type Config struct {
 	Clients   awsapi.Clients
 	Resources *resource.Client
-	// Kubernetes is nil without access to it.
+	// Kubernetes is nil without access to the cluster's API.
 	Kubernetes Kubernetes
 	Health     *monitor.Monitor
 	CheckPause disruption.PauseCheck
@@ -63,39 +65,43 @@ type Config struct {
 	Marks     map[topology.Ref]topology.Tags
 	// RestoredAt is when etcd was last restored; see [kube.Node.Stale].
 	RestoredAt time.Time
-	// Plan says which instances go, and Rolling at which pace.
+	// Plan says which instances to remove. Rolling has the rolling update settings of each group.
 	Plan    diff.Plan
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Proceeds is false if only what is in flight goes on. Paused is the reason, if there is a plan.
+	// Proceeds is false if only work in flight may continue. Paused is then the reason, if there is a plan.
 	Proceeds bool
 	Paused   condition.Condition
 }
 
-// A Remover removes the nodes of one cluster during one reconcile. Each method goes as far as it can now, and returns a
-// [*condition.WaitError] for the rest. It is safe for concurrent use on different groups.
+// A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a
+// [*condition.WaitError] if work remains. It is safe for concurrent use on different groups.
 type Remover struct {
 	cfg    Config
 	aws    cloud
 	groups resource.Groups
 
-	// inUse has the instances whose cordon, and the groups whose suspension, this reconcile still needs, by ID and name.
-	// overdue has the groups with an overdue drain, by name, and tainted the instances that it has tainted.
-	inUse, overdue, tainted set
-	// scalesDown is set if a scale-down is progressing in this reconcile. It needs the surplus nodes of all groups tainted.
-	scalesDown atomic.Bool
+	// inUse has the IDs of the instances that must stay cordoned, and the names of the groups that must stay suspended.
+	inUse syncSet
+	// overdue has the names of the groups with an overdue drain.
+	overdue syncSet
+	// tainted has the IDs of the instances that this reconcile has tainted.
+	tainted syncSet
+	// scaleDownActive is set if a scale-down is progressing in this reconcile. The surplus nodes of all groups then stay
+	// tainted.
+	scaleDownActive atomic.Bool
 }
 
-// A set is safe for concurrent use.
-type set struct{ members sync.Map }
+// A syncSet is a set of strings that is safe for concurrent use.
+type syncSet struct{ members sync.Map }
 
-func (s *set) add(name string) { s.members.Store(name, true) }
+func (s *syncSet) add(name string) { s.members.Store(name, true) }
 
-func (s *set) has(name string) bool {
+func (s *syncSet) has(name string) bool {
 	_, found := s.members.Load(name)
 	return found
 }
 
-// NewRemover makes no call.
+// NewRemover returns a Remover. It makes no API call.
 func NewRemover(cfg Config) *Remover {
 	return &Remover{cfg: cfg, aws: cloud{cfg.Clients, cfg.Resources}, groups: cfg.Resources.Groups}
 }
@@ -106,26 +112,28 @@ func (r *Remover) IsOld(m topology.Instance) bool {
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
 }
 
-// withRemovalReason sets the fields of a node that Kubernetes cannot know.
+// withRemovalReason returns the node with Stale and Surplus set. They come from the plan, not from Kubernetes.
 func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
 	node.Stale = r.isStale(m)
 	node.Surplus = diff.Among(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
 	return node
 }
 
-// isStale is [kube.Node.Stale].
+// isStale reports whether the instance is a worker that was launched before the last etcd restore; see [kube.Node.Stale].
 func (r *Remover) isStale(m topology.Instance) bool {
 	return m.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(r.cfg.RestoredAt)
 }
 
-// WithPermits is for calls that stay within the rolling update settings of a group without etcd members.
+// WithPermits returns a context that issues permits for calls on a group without etcd members. The caller must stay within the
+// group's rolling update settings. observedAt returns the time of the observation that justifies the call.
 func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, observedAt func() time.Time) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return r.cfg.CheckPause.Issue(ctx, disruption.WorkerBudget, phase, observedAt())
 	})
 }
 
-// requireKubernetes waits if running workers of the group could not be drained, and the manifests do not allow that.
+// requireKubernetes returns a [*condition.WaitError] if there is no access to Kubernetes, unless the group's instances may be
+// removed without a drain.
 func (r *Remover) requireKubernetes(group topology.AutoScalingGroup) error {
 	if r.cfg.Kubernetes != nil || group.Role == topology.Bastion || r.cfg.Rolling[group.Ref()].CloudOnly {
 		return nil

@@ -10,21 +10,21 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Stop drains the workers of a cluster that stops.
+// A Stop drains the workers of a cluster that is being scaled to zero.
 type Stop struct {
 	r      *Remover
 	cordon func() (map[string]kube.Node, error)
 }
 
-// NewStop makes no call. The context is for cordoning, which happens once for all groups.
+// NewStop returns a Stop. It makes no API call. ctx is used later to cordon the workers, which happens once for all groups.
 func (r *Remover) NewStop(ctx context.Context) *Stop {
 	s := &Stop{r: r}
 	s.cordon = sync.OnceValues(func() (map[string]kube.Node, error) { return s.cordonWorkers(ctx) })
 	return s
 }
 
-// workersOf lists the running workers of a group that stops.
-func (s *Stop) workersOf(group topology.Ref) []topology.Instance {
+// listWorkers returns the instances of a group that can run pods, including detached ones.
+func (s *Stop) listWorkers(group topology.Ref) []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(s.r.cfg.Instances), func(m topology.Instance) bool {
 		inGroup := m.Group == group || m.Detached == group
 		runsPods := m.Role.RunsWorkloads() && !m.Gone() && !m.Warm()
@@ -32,14 +32,15 @@ func (s *Stop) workersOf(group topology.Ref) []topology.Instance {
 	})
 }
 
-// cordonWorkers cordons all of them before any is drained, so that no pod starts on another one only to be deleted again.
+// cordonWorkers cordons the workers of all stopping groups before any is drained, so that no pod moves to another worker only
+// to be deleted again. It returns all nodes by instance ID.
 func (s *Stop) cordonWorkers(ctx context.Context) (map[string]kube.Node, error) {
 	nodes, err := s.r.cfg.Kubernetes.Nodes(ctx)
 	if err != nil {
 		return nil, condition.WaitIdle(condition.Of(condition.StopCannotDrain, "why", err))
 	}
 	for _, c := range s.r.cfg.Plan.Changes {
-		for _, m := range s.workersOf(c.Ref) {
+		for _, m := range s.listWorkers(c.Ref) {
 			if node, known := nodes[m.ID]; known && c.Stops() {
 				if err := s.r.cfg.Kubernetes.Cordon(ctx, node); err != nil {
 					return nil, err
@@ -50,10 +51,10 @@ func (s *Stop) cordonWorkers(ctx context.Context) (map[string]kube.Node, error) 
 	return nodes, nil
 }
 
-// DrainGroup deletes pods with their grace period, and does not evict them: with no node left to go to, no
-// PodDisruptionBudget could ever be met. A pod that does not end is waited for until quorate.dev/ready-within.
+// DrainGroup deletes the pods on a group's workers, with their grace period. It does not evict them: with no node left to move
+// to, no PodDisruptionBudget could ever be met. It waits for a pod to terminate for at most quorate.dev/ready-within.
 func (s *Stop) DrainGroup(ctx context.Context, group topology.AutoScalingGroup) error {
-	workers := s.workersOf(group.Ref())
+	workers := s.listWorkers(group.Ref())
 	if len(workers) == 0 {
 		return nil
 	}

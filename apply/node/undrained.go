@@ -13,28 +13,29 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Undrained removes instances without regard to what runs on them. The caller attaches the permits.
+// Undrained removes instances without draining them. The caller must put a permit issuer in the context.
 type Undrained struct{ r *Remover }
 
-// WithoutDrain is for an operation that has drained its instances in its own way, or cannot. internal/archtest lists the
-// callers, each with its reason.
+// WithoutDrain returns the removal calls for an operation that has drained its instances in its own way, or cannot drain them.
+// internal/archtest lists the allowed callers, each with its reason.
 func (r *Remover) WithoutDrain() Undrained { return Undrained{r} }
 
-// Terminate terminates an instance at once. Auto Scaling would first wait for lifecycle hooks and load balancers.
+// Terminate terminates an instance at once through EC2. Auto Scaling would first wait for lifecycle hooks and load balancers.
 func (u Undrained) Terminate(ctx context.Context, instance string) error {
 	return u.r.aws.terminateInEC2(ctx, instance)
 }
 
-// TerminateInGroup is [Undrained.Terminate] for an instance that its group counts, and tells the group.
+// TerminateInGroup terminates an active member of a group through Auto Scaling, so that the group replaces it. It then also
+// terminates the instance through EC2, which does not wait for hooks.
 func (u Undrained) TerminateInGroup(ctx context.Context, instance string) error {
-	inGroup := u.r.aws.terminateInGroup(ctx, instance, false)
+	groupErr := u.r.aws.terminateInGroup(ctx, instance, false)
 	if err := u.Terminate(ctx, instance); err != nil {
-		return errors.Join(err, inGroup)
+		return errors.Join(err, groupErr)
 	}
-	return nil // its group notices that
+	return nil // even if the first call failed, the group notices the termination
 }
 
-// Detach makes a group launch a successor for an instance that cannot be terminated.
+// Detach removes an instance that cannot be terminated from its group, so that the group launches a replacement.
 func (u Undrained) Detach(ctx context.Context, group, instance string) error {
 	return u.r.aws.detach(ctx, group, instance)
 }
@@ -44,23 +45,25 @@ func (u Undrained) DeleteGroup(ctx context.Context, group string) error {
 	return u.r.aws.deleteGroup(ctx, group)
 }
 
-// SetDesiredToZero lowers the minimum and the desired capacity of a group.
+// SetDesiredToZero sets the minimum size and the desired capacity of a group to zero.
 func (u Undrained) SetDesiredToZero(ctx context.Context, group string) error {
 	return u.r.aws.resize(ctx, group, aws.Int32(0), nil, aws.Int32(0))
 }
 
-// ScaleToZero lowers a group's desired capacity and bounds. In later reconciles it terminates what Auto Scaling leaves running.
+// ScaleToZero sets a group's minimum size and desired capacity to zero, and lowers its maximum to maxSize. In later reconciles
+// it terminates the instances that Auto Scaling leaves running.
 func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGroup, maxSize int) error {
 	live, err := u.r.groups.Live(ctx, group)
 	if err != nil {
 		return err
 	}
 	limit := min(aws.ToInt32(live.MaxSize), int32(maxSize))
-	if aws.ToInt32(live.MinSize)+aws.ToInt32(live.DesiredCapacity) > 0 || limit < aws.ToInt32(live.MaxSize) {
+	wantsInstances := aws.ToInt32(live.MinSize)+aws.ToInt32(live.DesiredCapacity) > 0
+	if wantsInstances || limit < aws.ToInt32(live.MaxSize) {
 		return u.r.aws.resize(ctx, group.Name, aws.Int32(0), &limit, aws.Int32(0))
 	}
 	for _, i := range live.Instances {
-		err = errors.Join(err, u.finishInstance(ctx, group, i))
+		err = errors.Join(err, u.terminateLingering(ctx, group, i))
 	}
 	for _, m := range u.r.cfg.Instances {
 		if m.Detached == group.Ref() && m.State != "shutting-down" {
@@ -70,12 +73,13 @@ func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGr
 	return err
 }
 
-// finishInstance acts on an instance of a group whose desired capacity is zero.
-func (u Undrained) finishInstance(ctx context.Context, group topology.AutoScalingGroup, i asgtypes.Instance) error {
+// terminateLingering handles an instance that remains in a group whose desired capacity is zero. It terminates one that is in
+// standby or protected, and completes the hooks of one that is waiting to terminate.
+func (u Undrained) terminateLingering(ctx context.Context, group topology.AutoScalingGroup, i asgtypes.Instance) error {
 	id := aws.ToString(i.InstanceId)
-	spared := aws.ToBool(i.ProtectedFromScaleIn) || slices.Contains(group.SuspendedProcesses, "Terminate")
+	isProtected := aws.ToBool(i.ProtectedFromScaleIn) || slices.Contains(group.SuspendedProcesses, "Terminate")
 	switch state := i.LifecycleState; {
-	case state == asgtypes.LifecycleStateStandby, state == asgtypes.LifecycleStateInService && spared:
+	case state == asgtypes.LifecycleStateStandby, state == asgtypes.LifecycleStateInService && isProtected:
 		return u.r.aws.terminateInGroup(ctx, id, false)
 	case state == asgtypes.LifecycleStateTerminatingWait: // the termination handler stops with the cluster
 		return u.r.completeOwnHooks(ctx, group.Ref(), id)
@@ -83,7 +87,7 @@ func (u Undrained) finishInstance(ctx context.Context, group topology.AutoScalin
 	return nil
 }
 
-// EmptyLoadBalancer takes all instances out of a Classic load balancer that is to be deleted, so that their connections
+// EmptyLoadBalancer deregisters all instances from a Classic load balancer that is to be deleted, so that their connections
 // drain. It does nothing for a resource of another kind.
 func (r *Remover) EmptyLoadBalancer(ctx context.Context, balancer topology.Ref) error {
 	if balancer.Kind != topology.KindClassicELB {
@@ -101,7 +105,7 @@ func (r *Remover) EmptyLoadBalancer(ctx context.Context, balancer topology.Ref) 
 		return resource.IgnoreNotFound(err, resource.BalancerBusy)
 	}
 	for instance, state := range states[balancer] {
-		if state != controlplane.TargetDraining { // no group has registered it
+		if state != controlplane.TargetDraining { // still registered, so it was not registered by a group
 			err = errors.Join(err, r.aws.deregister(ctx, balancer.Kind, name, instance))
 		}
 	}

@@ -13,30 +13,30 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// renewWarmPool terminates the instances of a group's warm pool that the plan replaces. Nothing runs on them, so all go at
-// once. It lists the pool first, because AWS may have taken one into service.
+// renewWarmPool terminates the warm pool instances that the plan replaces. Nothing runs on them, so it terminates all at once.
+// It lists the pool first, because AWS may have put one of them into service since the plan was made.
 func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingGroup) ([]condition.Condition, error) {
 	old := slices.DeleteFunc(slices.Clone(r.cfg.Plan.Change(group.Ref()).Old), func(m diff.OldInstance) bool { return !m.Warm() })
 	if len(old) == 0 {
 		return nil, nil
 	}
-	waiting, err := r.groups.WarmInstances(ctx, group)
+	inPool, err := r.groups.WarmInstances(ctx, group)
 	if err != nil {
 		return nil, err
 	}
-	observedAt := time.Now() // for all of them: the last one may be in service by its turn
+	observedAt := time.Now() // shared by all permits: the list ages, and AWS may put an instance into service meanwhile
 	ctx = r.WithPermits(ctx, disruption.Start, func() time.Time { return observedAt })
 	for _, m := range old {
-		if !slices.Contains(waiting, m.ID) {
+		if !slices.Contains(inPool, m.ID) {
 			continue
 		}
 		err := r.aws.terminateInGroup(ctx, m.ID, false)
 		if wait, waits := errors.AsType[*condition.WaitError](err); waits {
-			return []condition.Condition{wait.Reason}, nil // nodes that are half drained go on
+			return []condition.Condition{wait.Reason}, nil // not an error, so that drains in progress continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("terminate %s of the warm pool: %w", m.ID, err)
 		}
 	}
-	return []condition.Condition{condition.Of(condition.WarmPoolRenewed, "count", len(old))}, nil
+	return []condition.Condition{condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d outdated instances of the warm pool", len(old)))}, nil
 }

@@ -1,17 +1,18 @@
-// Package order answers: in which order do the changes of a plan happen, and why?
+// Package order sorts the changes of a plan into steps, and gives the reason for each step's position.
 //
-// [Steps] is a pure function from a plan to steps:
+// Start with [Steps], a pure function. It follows these rules:
 //
-//   - What others refer to is made first.
-//   - Instances come after everything around them. What is attached to an Auto Scaling group comes after the group, and
+//   - A resource is created before the resources that refer to it.
+//   - Auto Scaling groups come after the infrastructure that they need. Resources attached to a group come after the group, and
 //     before any instance is replaced.
-//   - Control-plane zones stand one behind the other. So a reviewer sees on the pull request what the gate asks again
-//     at run time. Worker groups follow, one at a time unless the cluster allows more, and with them the files from which Karpenter makes its nodes.
+//   - Control-plane zones are rolled one at a time, so a reviewer sees on the pull request the order that the quorum gate
+//     enforces at run time. Worker groups follow, one at a time unless the cluster allows more, together with the files from
+//     which Karpenter launches nodes.
 //   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
-//   - Removals come last, in the opposite order. Revoking an address range only waits for the rules that are added.
+//   - Deletions come last, in reverse dependency order. Revoking a CIDR waits only for the security group rules being added.
 //
-// All else may happen in parallel. The end of a cluster has an order of its own (ending.go): first the instances, then
-// what is around them, and last the volumes of etcd.
+// Everything else may run in parallel. Deleting a cluster has its own order (teardown.go): first the instances, then the
+// infrastructure, and finally the etcd volumes.
 package order
 
 import (
@@ -25,147 +26,152 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Step is one change with its place.
+// A Step is one change and its position in the order.
 type Step struct {
 	Change diff.Change
 	// After lists the changes that must be done first, sorted.
 	After []topology.Ref
-	// Why is a sentence: the reason the step stands where it stands.
+	// Why explains the step's position to the user.
 	Why string
-	// Zone is set if the step can cost that zone its control-plane instance.
+	// Zone is the availability zone whose control-plane instance the step may take down. It is empty for other steps.
 	Zone string
-	// Takeover is the load balancer that a step moves clients to: it must be able to serve them by then. Other steps
-	// have none.
+	// Takeover is the load balancer that the step moves traffic to, which must be ready before the step starts. It is zero for
+	// other steps.
 	Takeover topology.Ref
-	// Prepares is set for a step that sets up what is around the groups, and changes neither a group nor etcd.
+	// Prepares is true for a step that sets up infrastructure for the groups, and changes neither a group nor etcd.
 	Prepares bool
-	// Early is set for a change of an existing group. The part of it that removes no capacity does not wait for After.
+	// Early is true for a change to an existing group. The part of the change that removes no capacity does not wait for After.
 	Early bool
-	// Prerequisites are the steps that prepare the network, template and files of such a group, sorted.
+	// Prerequisites are the steps that prepare the network, launch template and files of an existing group, sorted.
 	Prerequisites []topology.Ref
 }
 
-// NeedsStatus reports whether the change has a place in the chain of control-plane zones, whose order depends on their [Status].
+// NeedsStatus reports whether the change is applied to one control-plane node at a time, so that its position depends on
+// [Status].
 func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) || c.Member != nil }
 
-// Steps orders the changes of a plan, so that every step stands behind all that it waits for. Forbidden changes are no
-// steps. The order of plan.Changes does not matter. now decides which control-plane instance goes first; if it is
-// empty, they go by zone.
-func Steps(plan diff.Plan, now Status) []Step {
+// Steps orders the changes of a plan, so that each step comes after all steps that it waits for. Forbidden changes are omitted,
+// and the order of plan.Changes does not matter. status decides which control-plane instance goes first. If it is empty, the
+// instances are ordered by zone.
+func Steps(plan diff.Plan, status Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
-	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(rank(a.Ref), rank(b.Ref)) })
+	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(sortKey(a.Ref), sortKey(b.Ref)) })
 
 	if i := slices.IndexFunc(changes, diff.Change.Restores); i >= 0 { // the other steps run once the control plane is stopped
 		first := Step{Change: changes[i]}
 		plan.Changes = slices.Delete(changes, i, i+1)
-		return slices.Insert(Steps(plan, now), 0, first)
+		return slices.Insert(Steps(plan, status), 0, first)
 	}
 	if plan.EndsCluster() {
-		return ending(changes)
+		return orderTeardown(changes)
 	}
 	if plan.Stops() {
 		return orderStop(plan, changes)
 	}
-	in := sorted(changes)
-	steps := append(behind(in.detached, nil, ""), byNeed(in.surroundings, nil)...)
+	phase := groupByPhase(changes)
+	steps := append(afterAll(phase.launchHookRemovals, nil, ""), orderByDependency(phase.infrastructure, nil)...)
 	for i := range steps {
 		steps[i].Prepares = true
 	}
-	steps = append(steps, behind(in.etcd, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
-	prerequisites := last(steps)
-	steps = append(steps, behind(in.groups, steps, "instances start only when everything around them is in place")...)
-	steps = append(steps, byNeed(in.attached, steps)...)
-	steps = append(steps, replacingMembers(in.members, steps, now)...)
-	steps = append(steps, behind(in.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
-	steps = append(steps, byNeed(in.onSuccessors, steps)...)
-	// Instances need not wait for names: a broken one may be what a name waits for.
-	steps = slices.Concat(steps, moving(in.moves, steps), rolling(in.rolls, steps, now, max(1, plan.ParallelGroups)))
-	steps = append(steps, behind(in.late, steps, "instances that do not know of the hook would wait at it in vain")...)
-	steps = append(steps, behind(in.checks, steps, "old instances may fail the new health check")...)
+	steps = append(steps, afterAll(phase.etcdVersions, steps, "after a crash, only the new templates tell that the control plane has yet to roll")...)
+	prerequisites := finalSteps(steps)
+	steps = append(steps, afterAll(phase.groups, steps, "instances start only when everything around them is in place")...)
+	steps = append(steps, orderByDependency(phase.attached, steps)...)
+	steps = append(steps, orderMemberReplacements(phase.members, steps, status)...)
+	steps = append(steps, afterAll(phase.successors, steps, "its instance takes over the members of etcd, once the old one is gone")...)
+	steps = append(steps, orderByDependency(phase.onSuccessors, steps)...)
+	// Rollouts do not wait for traffic moves, because a move may itself be waiting for a broken instance to be replaced.
+	steps = slices.Concat(steps, orderTrafficMoves(phase.trafficMoves, steps), orderRollouts(phase.rollouts, steps, status, max(1, plan.ParallelGroups)))
+	steps = append(steps, afterAll(phase.launchHooks, steps, "instances that do not know of the hook would wait at it in vain")...)
+	steps = append(steps, afterAll(phase.healthChecks, steps, "old instances may fail the new health check")...)
 	for i, s := range steps {
 		if c := s.Change; c.Ref.Kind == topology.KindAutoScalingGroup && (c.Effect == diff.InPlace || c.Effect == diff.Roll) {
-			// A group that was set to zero for its members must not launch an instance that attaches the old volumes.
-			steps[i].Early, steps[i].Prerequisites = !plan.ReplacesMembersOf(c.Ref), prerequisites
+			// A group that was scaled to zero to replace its etcd members must not start early: its new instance would attach
+			// the old volumes.
+			steps[i].Early = !plan.ReplacesMembersOf(c.Ref)
+			steps[i].Prerequisites = prerequisites
 		}
 	}
-	steps = append(steps, revoking(in.revocations, steps)...)
-	return append(steps, clearing(in.removals, steps)...)
+	steps = append(steps, orderRevocations(phase.revocations, steps)...)
+	return append(steps, orderRemovals(phase.removals, steps)...)
 }
 
-// parts are the changes of a plan by the part of it in which they have their place, in the order of the parts.
-type parts struct {
-	detached     []diff.Change // hooks at which instances would wait in vain
-	surroundings []diff.Change
-	etcd         []diff.Change // other versions of it
-	groups       []diff.Change
-	attached     []diff.Change // what is put on groups
-	members      []diff.Change // etcd volumes that are replaced
-	successors   []diff.Change // new groups for their members
-	onSuccessors []diff.Change // what is put on those
-	moves        []diff.Change // clients that are led elsewhere
-	rolls        []diff.Change
-	late         []diff.Change // hooks of which the new instances know
-	checks       []diff.Change // health checks that the new instances answer
-	revocations  []diff.Change // address ranges that lose their access
-	removals     []diff.Change
+// phases holds the changes of a plan, grouped by phase. The fields are in the order in which the phases run.
+type phases struct {
+	launchHookRemovals []diff.Change // deleted launch hooks, which new instances would never complete
+	infrastructure     []diff.Change // everything that belongs to no other phase
+	etcdVersions       []diff.Change // changes of the etcd version
+	groups             []diff.Change // new groups, and group updates that replace no instance
+	attached           []diff.Change // hooks, scaling policies, scheduled actions and alarms
+	members            []diff.Change // etcd volumes that are replaced
+	successors         []diff.Change // new groups that take over the members of those volumes
+	onSuccessors       []diff.Change // resources attached to the successor groups
+	trafficMoves       []diff.Change // DNS records and listeners that get a new target
+	rollouts           []diff.Change // changes that replace instances or need the quorum gate
+	launchHooks        []diff.Change // launch hooks, which only the new instances complete
+	healthChecks       []diff.Change // health checks that old instances may fail
+	revocations        []diff.Change // CIDRs that lose access
+	removals           []diff.Change
 }
 
-// sorted puts each change into the first part whose rule it meets.
-func sorted(changes []diff.Change) parts {
-	var in parts
-	retiring := slices.ContainsFunc(changes, retires)
+// groupByPhase assigns each change to a phase. The first matching case wins.
+func groupByPhase(changes []diff.Change) phases {
+	var byPhase phases
+	replacesClassic := slices.ContainsFunc(changes, deletesClassicELB)
 	for _, c := range changes {
-		part := &in.surroundings
+		phase := &byPhase.infrastructure
 		switch {
 		case c.Member != nil:
-			part = &in.members
+			phase = &byPhase.members
 		case c.Effect == diff.Create && isSuccessor(c.Ref, changes):
-			part = &in.successors
-		case takesOver(c, retiring) || leadsToNewcomers(c, changes):
-			part = &in.moves
-		case holdsNewInstances(c) && isDeletedWithGroup(c, changes):
-			part = &in.removals // it waits for the group's successors, so these must not wait for it
-		case holdsNewInstances(c) && c.Effect == diff.Delete:
-			part = &in.detached
-		case holdsNewInstances(c):
-			part = &in.late
+			phase = &byPhase.successors
+		case movesDNSToLoadBalancer(c, replacesClassic) || forwardsToUnattachedTargetGroup(c, changes):
+			phase = &byPhase.trafficMoves
+		case isLaunchHook(c) && isDeletedWithGroup(c, changes):
+			phase = &byPhase.removals // the deletion waits for the group's successors, so they must not wait for the deletion
+		case isLaunchHook(c) && c.Effect == diff.Delete:
+			phase = &byPhase.launchHookRemovals
+		case isLaunchHook(c):
+			phase = &byPhase.launchHooks
 		case disruption.ChangesEtcdVersion(c):
-			part = &in.etcd
-		case checksMore(c):
-			part = &in.checks
+			phase = &byPhase.etcdVersions
+		case addsHealthCheckPath(c):
+			phase = &byPhase.healthChecks
 		case c.Revokes:
-			part = &in.revocations
+			phase = &byPhase.revocations
 		case c.Effect == diff.Delete:
-			part = &in.removals
+			phase = &byPhase.removals
 		case c.Effect == diff.Roll || c.MovesKarpenter() || disruption.NeedsGate(c):
-			part = &in.rolls
+			phase = &byPhase.rollouts
 		case c.Ref.Kind == topology.KindAutoScalingGroup:
-			part = &in.groups
+			phase = &byPhase.groups
 		case attachedKinds[c.Ref.Kind]:
-			part = &in.attached
+			phase = &byPhase.attached
 		}
-		*part = append(*part, c)
+		*phase = append(*phase, c)
 	}
-	in.attached, in.onSuccessors = splitBySuccessor(in.attached, in.successors)
-	return in
+	byPhase.attached, byPhase.onSuccessors = splitBySuccessor(byPhase.attached, byPhase.successors)
+	return byPhase
 }
 
+// isDeletedWithGroup reports whether the change deletes a lifecycle hook whose group is also deleted.
 func isDeletedWithGroup(c diff.Change, changes []diff.Change) bool {
 	hook, _ := c.Have.(topology.LifecycleHook)
 	return c.Effect == diff.Delete && diff.Plan{Changes: changes}.Change(hook.Group).Effect == diff.Delete
 }
 
-// moving leads clients elsewhere.
-func moving(moves []diff.Change, earlier []Step) []Step {
-	steps := behind(moves, earlier, "a name moves only when the instances are behind the load balancer that it moves to")
+// orderTrafficMoves puts the changes that move traffic after all earlier steps, and records each DNS record's new load balancer.
+func orderTrafficMoves(moves []diff.Change, earlier []Step) []Step {
+	steps := afterAll(moves, earlier, "a name moves only when the instances are behind the load balancer that it moves to")
 	for i := range steps {
 		steps[i].Takeover = aliasOf(steps[i].Change)
 	}
 	return steps
 }
 
-// revoking puts each revocation behind the rules that are added, so that a range which stays never loses its access.
-func revoking(revocations []diff.Change, earlier []Step) (steps []Step) {
+// orderRevocations puts each revocation after the security group rules that are added, so that an address which is still allowed
+// never loses access.
+func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) {
 	var added []topology.Ref
 	for _, s := range earlier {
 		if s.Change.Ref.Kind == topology.KindSecurityGroupRule && s.Change.Effect == diff.Create {
@@ -182,34 +188,37 @@ func revoking(revocations []diff.Change, earlier []Step) (steps []Step) {
 	return steps
 }
 
-// clearing removes what is no longer wanted. A Classic load balancer goes when the one of its name does its
-// work.
-func clearing(removals []diff.Change, earlier []Step) []Step {
-	steps := removing(removals, earlier, "removals come last")
+// orderRemovals puts the deletions after all earlier steps. Deleting a Classic load balancer also waits until the Network Load
+// Balancer with the same name can serve its traffic.
+func orderRemovals(removals []diff.Change, earlier []Step) []Step {
+	steps := orderByReverseDependency(removals, earlier, "removals come last")
 	for i, s := range steps {
-		if retires(s.Change) {
+		if deletesClassicELB(s.Change) {
 			steps[i].Takeover = topology.Ref{Kind: topology.KindLoadBalancer, Name: s.Change.Ref.Name}
 		}
 	}
 	return steps
 }
 
-// retires reports whether a change is the end of a Classic load balancer.
-func retires(c diff.Change) bool {
+func deletesClassicELB(c diff.Change) bool {
 	return c.Effect == diff.Delete && c.Ref.Kind == topology.KindClassicELB
 }
 
-// takesOver reports whether a change leads clients to a load balancer that did without them before: it moves
-// a name there, or makes one while the instances are still behind a Classic one.
-func takesOver(c diff.Change, retiring bool) bool {
-	return aliasOf(c).Kind == topology.KindLoadBalancer && (c.Effect == diff.InPlace || c.Effect == diff.Create && retiring)
+// movesDNSToLoadBalancer reports whether the change points a DNS record at a Network Load Balancer that did not serve it before.
+// Either the record is updated, or it is created while a Classic load balancer is being replaced.
+func movesDNSToLoadBalancer(c diff.Change, replacesClassic bool) bool {
+	if aliasOf(c).Kind != topology.KindLoadBalancer {
+		return false
+	}
+	return c.Effect == diff.InPlace || (c.Effect == diff.Create && replacesClassic)
 }
 
-// leadsToNewcomers reports whether a change makes a listener forward to a target group that instances have yet
-// to join. Where they have joined already it comes before they leave the other one.
-func leadsToNewcomers(c diff.Change, changes []diff.Change) bool {
-	listener, is := c.Want.(topology.Listener)
-	if !is || c.Effect != diff.InPlace || !c.Has("targetGroup") {
+// forwardsToUnattachedTargetGroup reports whether the change switches a listener to a target group that an Auto Scaling group
+// has yet to be attached to. If the groups are already attached, the listener is switched early instead, before they are
+// detached from the old target group.
+func forwardsToUnattachedTargetGroup(c diff.Change, changes []diff.Change) bool {
+	listener, isListener := c.Want.(topology.Listener)
+	if !isListener || c.Effect != diff.InPlace || !c.Has("targetGroup") {
 		return false
 	}
 	return slices.ContainsFunc(changes, func(other diff.Change) bool {
@@ -219,41 +228,42 @@ func leadsToNewcomers(c diff.Change, changes []diff.Change) bool {
 	})
 }
 
-// aliasOf is the load balancer that a wanted record leads to.
+// aliasOf returns the load balancer that the desired DNS record points to. It is zero for any other change.
 func aliasOf(c diff.Change) topology.Ref {
 	record, _ := c.Want.(topology.DNSRecord)
 	return record.Alias
 }
 
-// attachedKinds are put on groups, which come after everything else.
+// attachedKinds are the kinds that depend on an Auto Scaling group. They are the exception to groups being created last.
 var attachedKinds = map[topology.Kind]bool{
 	topology.KindLifecycleHook: true, topology.KindScalingPolicy: true, topology.KindScheduledAction: true,
 	topology.KindAlarm: true,
 }
 
-// holdsNewInstances tells whether a change is about a hook at which new instances wait
-// until they say that they are ready. It may only be there while they know of it: it
-// comes after the instances were replaced, and goes before.
-func holdsNewInstances(c diff.Change) bool {
+// isLaunchHook reports whether the change concerns a lifecycle hook that blocks new instances until they complete it. The hook
+// may exist only while instances are configured to do that, so it is created after a rollout and deleted before one.
+func isLaunchHook(c diff.Change) bool {
 	hook, ok := cmp.Or(c.Want, c.Have).(topology.LifecycleHook)
 	return ok && hook.Transition == topology.Launching
 }
 
-// checksMore reports whether a target group that checks only a port is to ask for a path. kops 1.36 does that to
-// kops-controller, which has no such path in 1.35: every old node would be unhealthy, and the gate would let none go.
-func checksMore(c diff.Change) bool {
+// addsHealthCheckPath reports whether a target group changes from checking only a port to checking an HTTP path. kops 1.36 does
+// this for kops-controller, which has no such path in 1.35. If it were applied before the rollout, every old node would be
+// unhealthy, and the quorum gate would not allow any to be replaced.
+func addsHealthCheckPath(c diff.Change) bool {
 	want, _ := c.Want.(topology.TargetGroup)
 	have, _ := c.Have.(topology.TargetGroup)
 	return c.Effect == diff.InPlace && have.HealthPath == "" && want.HealthPath != ""
 }
 
-// unnamed are needs that AWS has and that no field of the resource tells: what faces
-// the internet is refused by AWS until the VPC has its gateway attached, and holds
-// the gateway until it is gone; a subnet lies in one of the VPC's ranges. What feeds the
-// queue goes before it, for it is only observed while the queue is there. Instances find the files of the state
-// store that they share: etcd-manager reads how many members there shall be when it meets an instance that it has
-// never seen, and if it reads too early it does not read again.
-var unnamed = map[topology.Kind]topology.Kind{
+// implicitDependencies maps a kind to a kind that it depends on although none of its fields refers to it:
+//
+//   - AWS rejects internet-facing resources until the VPC has an internet gateway, and they block the gateway's deletion.
+//   - A subnet must lie within one of the VPC's CIDRs.
+//   - Event rules and lifecycle hooks feed the queue. They are observed only while it exists, so they must be deleted first.
+//   - Instances need the shared files of the state store. etcd-manager reads the member count when it first sees an instance,
+//     and does not read it again if that was too early.
+var implicitDependencies = map[topology.Kind]topology.Kind{
 	topology.KindNATGateway:   topology.KindInternetGateway,
 	topology.KindLoadBalancer: topology.KindInternetGateway,
 	topology.KindSubnet:       topology.KindVPCCIDR,
@@ -266,39 +276,39 @@ var unnamed = map[topology.Kind]topology.Kind{
 	topology.KindLaunchTemplate: topology.KindStoreFile,
 }
 
-// channel lists the addons, and needs them: the control plane applies an addon once, when it reads a new hash there.
-var channel = topology.StoreFile{Path: topology.Channel}.Ref()
+// addonChannel is the file that lists the addons. It must be written after them, because the control plane applies an addon only
+// once, when it sees a new hash in this file.
+var addonChannel = topology.StoreFile{Path: topology.Channel}.Ref()
 
-// rank sorts the channel behind the other files of its folder.
-func rank(ref topology.Ref) topology.Ref {
-	if ref == channel {
+// sortKey returns the key by which a change is sorted. It puts the addon channel after the other files in its folder.
+func sortKey(ref topology.Ref) topology.Ref {
+	if ref == addonChannel {
 		ref.Name = "addons/~"
 	}
 	return ref
 }
 
-// waitsFor reports whether a resource needs the other one, by a field or unnamed.
-func waitsFor(r topology.Resource, other topology.Ref) bool {
-	if r.Ref() == channel && other != channel && strings.HasPrefix(other.Name, "addons/") {
+// dependsOn reports whether r depends on other, either through a reference or implicitly.
+func dependsOn(r topology.Resource, other topology.Ref) bool {
+	if r.Ref() == addonChannel && other != addonChannel && strings.HasPrefix(other.Name, "addons/") {
 		return true
 	}
-	return slices.Contains(topology.Needs(r), other) || unnamed[r.Ref().Kind] == other.Kind
+	return slices.Contains(topology.Needs(r), other) || implicitDependencies[r.Ref().Kind] == other.Kind
 }
 
-// byNeed puts each change behind the changes of what it needs, among them and among
-// the earlier steps. The changes come sorted by kind, parents first, so they are in
-// order already.
-func byNeed(changes []diff.Change, earlier []Step) []Step {
+// orderByDependency returns steps that each wait for their dependencies, both in changes and in earlier. changes must be sorted
+// by kind, which already puts dependencies first.
+func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 	steps := make([]Step, 0, len(changes))
 	for _, c := range changes {
 		var after []topology.Ref
 		for _, s := range earlier {
-			if waitsFor(c.Want, s.Change.Ref) {
+			if dependsOn(c.Want, s.Change.Ref) {
 				after = append(after, s.Change.Ref)
 			}
 		}
 		for _, other := range changes {
-			if waitsFor(c.Want, other.Ref) {
+			if dependsOn(c.Want, other.Ref) {
 				after = append(after, other.Ref)
 			}
 		}
@@ -311,70 +321,71 @@ func byNeed(changes []diff.Change, earlier []Step) []Step {
 	return steps
 }
 
-// behind puts every change behind all earlier steps.
-func behind(changes []diff.Change, earlier []Step, why string) []Step {
-	ends := last(earlier)
-	if len(ends) == 0 {
+// afterAll returns one step for each change. Each waits for all earlier steps, and they do not wait for each other.
+func afterAll(changes []diff.Change, earlier []Step, why string) []Step {
+	after := finalSteps(earlier)
+	if len(after) == 0 {
 		why = "nothing has to change first"
 	}
 	steps := make([]Step, 0, len(changes))
 	for _, c := range changes {
-		steps = append(steps, Step{Change: c, After: ends, Why: why})
+		steps = append(steps, Step{Change: c, After: after, Why: why})
 	}
 	return steps
 }
 
-// removing turns the order of needs around: a resource goes when all that needs it
-// has gone.
-func removing(changes []diff.Change, earlier []Step, why string) []Step {
-	ends := last(earlier)
+// orderByReverseDependency returns deletion steps that wait for all earlier steps, and for the deletion of everything that
+// depends on their resource. It reverses changes in place.
+func orderByReverseDependency(changes []diff.Change, earlier []Step, why string) []Step {
+	after := finalSteps(earlier)
 	slices.Reverse(changes)
 	steps := make([]Step, 0, len(changes))
 	for _, c := range changes {
-		children := needing(c.Ref, changes)
-		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(ends), children...)), Why: why}
-		if len(children) > 0 {
-			step.Why = why + ", and " + printable.Some(children, 3, ", ") + " must be gone first"
+		dependents := findDependents(c.Ref, changes)
+		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(after), dependents...)), Why: why}
+		if len(dependents) > 0 {
+			step.Why = why + ", and " + printable.Some(dependents, 3, ", ") + " must be gone first"
 		}
 		steps = append(steps, step)
 	}
 	return steps
 }
 
-func needing(ref topology.Ref, changes []diff.Change) []topology.Ref {
-	var children []topology.Ref
+// findDependents returns the sorted references of the changes whose existing resource depends on ref.
+func findDependents(ref topology.Ref, changes []diff.Change) []topology.Ref {
+	var dependents []topology.Ref
 	for _, c := range changes {
-		if c.Ref != ref && waitsFor(c.Have, ref) {
-			children = append(children, c.Ref)
+		if c.Ref != ref && dependsOn(c.Have, ref) {
+			dependents = append(dependents, c.Ref)
 		}
 	}
-	return topology.SortRefs(children)
+	return topology.SortRefs(dependents)
 }
 
-// last lists the steps that no other step waits for: to stand behind these is to
-// stand behind all.
-func last(steps []Step) []topology.Ref {
+// finalSteps returns the steps that no other step waits for. Waiting for these is equivalent to waiting for all steps.
+func finalSteps(steps []Step) []topology.Ref {
 	waitedFor := map[topology.Ref]bool{}
 	for _, s := range steps {
 		for _, ref := range s.After {
 			waitedFor[ref] = true
 		}
 	}
-	var ends []topology.Ref
+	var final []topology.Ref
 	for _, s := range steps {
 		if !waitedFor[s.Change.Ref] {
-			ends = append(ends, s.Change.Ref)
+			final = append(final, s.Change.Ref)
 		}
 	}
-	return topology.SortRefs(ends)
+	return topology.SortRefs(final)
 }
 
-// roleOf is that of the group that is wanted, or else of the one that goes.
+// roleOf returns the role of the desired group, or of the existing one for a deletion. It is empty for other kinds of resource.
 func roleOf(c diff.Change) topology.Role {
 	group, _ := cmp.Or(c.Want, c.Have).(topology.AutoScalingGroup)
 	return group.Role
 }
 
+// zoneOf returns the zones of the desired group, separated by commas.
 func zoneOf(c diff.Change) string {
 	group, _ := c.Want.(topology.AutoScalingGroup)
 	return strings.Join(group.Zones, ",")

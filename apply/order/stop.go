@@ -7,16 +7,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// orderStop orders a plan that stops the cluster: alarms and schedules are turned off, the workers go while the API is up,
-// and then all other groups at once. The remaining changes are made on the stopped cluster.
+// orderStop orders a plan that stops the cluster. Alarms and scheduled actions are turned off first. The workers stop next,
+// while the Kubernetes API is still up, and then all other groups at once. The remaining changes are applied to the stopped
+// cluster.
 func orderStop(plan diff.Plan, changes []diff.Change) []Step {
-	var first, workers, others []diff.Change
+	var alarmsAndSchedules, workers, others []diff.Change
 	plan.Changes = nil
 	for _, c := range changes {
 		group, _ := c.Have.(topology.AutoScalingGroup)
 		switch {
 		case c.Ref.Kind == topology.KindAlarm && c.Has("enabled"), c.Ref.Kind == topology.KindScheduledAction && c.Effect == diff.Delete:
-			first = append(first, c)
+			alarmsAndSchedules = append(alarmsAndSchedules, c)
 		case !c.Stops():
 			plan.Changes = append(plan.Changes, c)
 		case slices.Contains([]topology.Role{topology.ControlPlane, topology.APIServer, topology.Bastion}, group.Role):
@@ -25,12 +26,13 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 			workers = append(workers, c)
 		}
 	}
-	steps := behind(first, nil, "")
-	steps = append(steps, behind(workers, steps, "alarms and schedules are turned off first")...)
-	steps = append(steps, behind(others, steps, "the workers stop first, while the API is up")...)
-	stopped := last(steps)
+	steps := afterAll(alarmsAndSchedules, nil, "")
+	steps = append(steps, afterAll(workers, steps, "alarms and schedules are turned off first")...)
+	steps = append(steps, afterAll(others, steps, "the workers stop first, while the API is up")...)
+	stopped := finalSteps(steps)
 	for _, s := range Steps(plan, nil) {
-		if s.Early = false; len(s.After) == 0 {
+		s.Early = false
+		if len(s.After) == 0 {
 			s.After = stopped
 			s.Why = "the cluster stops first"
 		}

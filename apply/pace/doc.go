@@ -1,9 +1,9 @@
-// Package pace answers: which instances of a worker group are replaced now?
+// Package pace decides which instances of a worker group to replace next.
 //
-// Start with [Next], a pure function. From the instances of one group as they are now, it decides what to do: detach
-// one so that the group makes another beside it, drain and replace one, set a blocked one aside until the others are
-// done, or wait, with the reason. It remembers nothing, so a service that was killed in the middle goes on. The pace is
-// a [topology.RollingUpdate], in kops's words.
+// Start with [Next], a pure function of the group's current instances. It can detach an instance so that the group launches a
+// surge replacement, drain and replace an instance, postpone a blocked instance until the others are done, or wait and give the
+// reason. It keeps no state, so a rollout resumes after a restart. The limits come from [topology.RollingUpdate], which has the
+// settings of kops.
 //
-// Control-plane nodes have no pace: they go one at a time (apply/controlplane).
+// Control-plane nodes are not handled here. apply/controlplane replaces them one at a time.
 package pace

@@ -14,146 +14,149 @@ import (
 type Instance struct {
 	ID, Zone string
 	Launched time.Time
-	// Old reports that the instance is to be replaced.
+	// Old is true if the instance has to be replaced.
 	Old bool
-	// Ready means that it does its work: in service at AWS, and a Ready node where Kubernetes is asked.
+	// Ready is true if the instance is InService in AWS and, if Kubernetes is checked, its node is Ready.
 	Ready bool
-	// Detached instances have left the group and work on until their turn comes.
+	// Detached is true if the instance has left the group as surge capacity. It runs pods until it is replaced.
 	Detached bool
-	// Draining means that its pods are being moved away.
+	// Draining is true while the node's pods are being evicted.
 	Draining bool
-	// Blocked means that some of them may not go; it stays set when the instance is set aside.
+	// Blocked is true if some of the node's pods cannot be evicted. It stays true while the instance is set aside.
 	Blocked bool
-	// Leaving instances were told to end.
+	// Leaving is true once the instance has been told to terminate.
 	Leaving bool
 }
 
-// works tells whether pods can count on the instance.
-func (m Instance) works() bool { return m.Ready && !m.Draining && !m.Leaving }
+// isAvailable reports whether the instance can run pods: it is ready, and neither draining nor terminating.
+func (inst Instance) isAvailable() bool { return inst.Ready && !inst.Draining && !inst.Leaving }
 
-// A Group is a worker group as it is now.
+// A Group is the current state of a worker group.
 type Group struct {
-	// Desired is the size that AWS and autoscalers want now. It is read, and never written.
+	// Desired is the group's current desired capacity, which AWS and autoscalers control. It is only read here.
 	Desired   int
 	Instances []Instance
 	Settings  topology.RollingUpdate
 }
 
-// A Verb is what is done to an instance.
+// A Verb is an operation on an instance.
 type Verb string
 
-// The verbs.
+// The operations that a [Decision] can ask for.
 const (
-	// Detach takes the instance out of its group, whose desired capacity stays, so that the group makes
-	// another one while it works on.
+	// Detach removes the instance from its group without lowering the desired capacity. The group launches a replacement while
+	// the instance keeps running.
 	Detach Verb = "detach"
-	// Replace drains the instance and then ends it; asking again goes on where it stands.
+	// Replace drains the instance and then terminates it. Repeating the action resumes it.
 	Replace Verb = "replace"
-	// End drains the instance, which leaves its group smaller; asking again goes on where it stands.
+	// End drains and terminates the instance without a replacement, so the group shrinks. Repeating the action resumes it.
 	End Verb = "end"
-	// SetAside gives a blocked instance back to the scheduler until the others are done.
+	// SetAside makes a blocked node schedulable again, and postpones it until the other instances are done.
 	SetAside Verb = "set aside"
 )
 
-// An Action is one thing to do now to an instance.
+// An Action is an operation to perform now on the instance with the given ID.
 type Action struct {
 	Verb     Verb
 	Instance string
 }
 
-// A Decision is what to do now. With no action there is something to wait for, or nothing left to do.
+// A Decision lists the actions to perform now. If both of its fields are empty, the group is done.
 type Decision struct {
 	Actions []Action
-	// Wait is what a group waits for before more can happen.
+	// Wait is the reason why the group cannot proceed further yet.
 	Wait condition.Condition
 }
 
-// Next decides. Whatever it does leaves the group's desired capacity, less the instances that may be
-// unavailable, at work; the first instance made anew has to be ready before a second one is touched.
+// Next returns the next actions of a group's rolling update. It keeps at least the desired capacity minus maxUnavailable
+// instances available. The first new instance is a canary: it must be ready before a second old instance is touched.
 func Next(g Group) Decision {
-	v := survey(g)
-	if len(v.old) == 0 {
-		return Decision{Wait: v.ending()}
+	s := newGroupState(g)
+	if len(s.old) == 0 {
+		return Decision{Wait: s.terminationWait()}
 	}
-	d := Decision{Actions: v.goOn()}
+	d := Decision{Actions: s.continueDrains()}
 	switch {
-	case v.proven:
-		taken := v.begin(v.slots(), len(v.old))
-		d.Actions = append(d.Actions, taken...)
-		d.Actions = append(d.Actions, v.detach(v.surge-v.detached, taken)...)
-	case v.inFlight():
+	case s.canaryReady:
+		started := s.startReplacements(s.freeSlots(), len(s.old))
+		d.Actions = append(d.Actions, started...)
+		d.Actions = append(d.Actions, s.detachForSurge(s.maxSurge-s.detached, started)...)
+	case s.isCanaryInFlight():
 		d.Wait = condition.Of(condition.CanaryFirst)
 	default:
-		d.Actions = append(d.Actions, v.first()...)
+		d.Actions = append(d.Actions, s.startCanary()...)
 	}
 	if len(d.Actions) == 0 && d.Wait.Code == "" {
-		d.Wait = v.reason()
+		d.Wait = s.waitReason()
 	}
 	return d
 }
 
-// first touches one instance, whose successor shows whether the new template works: one that does no work
-// anyway, else one more beside the others, else one of those.
-func (v view) first() []Action {
-	if idle := v.begin(0, 1); len(idle) > 0 {
-		return idle
+// startCanary starts with a single instance, whose replacement shows whether the new launch template works. It prefers to
+// replace an instance that is not ready anyway. Failing that, it detaches one if maxSurge allows, and otherwise replaces a ready
+// one.
+func (s groupState) startCanary() []Action {
+	if notReady := s.startReplacements(0, 1); len(notReady) > 0 {
+		return notReady
 	}
-	if v.surge > v.detached {
-		return v.detach(1, nil)
+	if s.maxSurge > s.detached {
+		return s.detachForSurge(1, nil)
 	}
-	return v.begin(v.slots(), 1)
+	return s.startReplacements(s.freeSlots(), 1)
 }
 
-// view is a group with what is counted of it.
-type view struct {
+// groupState is a group together with the limits and counts that decisions are based on.
+type groupState struct {
 	Group
-	surge, unavailable int
-	// old are the instances to replace that were not told to end, in the order of their turn.
+	maxSurge, maxUnavailable int
+	// old holds the instances to replace that are not terminating yet, in replacement order.
 	old []Instance
-	// proven means that some instance made anew is ready.
-	proven bool
-	// working instances, detached or not; attached are those that count for the group's size.
-	working, attached, detached, leaving int
+	// canaryReady is true if at least one up-to-date instance is ready.
+	canaryReady bool
+	// available counts the instances that can run pods, whether attached or detached.
+	available int
+	// Every instance is counted in exactly one of these. Only attached instances count towards the group's size.
+	attached, detached, terminating int
 }
 
-func survey(g Group) view {
-	v := view{Group: g}
-	v.surge, v.unavailable = g.Settings.Pace(g.Desired)
-	for _, m := range g.Instances {
-		if m.Leaving {
-			v.leaving++
+func newGroupState(g Group) groupState {
+	s := groupState{Group: g}
+	s.maxSurge, s.maxUnavailable = g.Settings.Pace(g.Desired)
+	for _, inst := range g.Instances {
+		if inst.Leaving {
+			s.terminating++
 			continue
 		}
-		if m.Detached {
-			v.detached++
+		if inst.Detached {
+			s.detached++
 		} else {
-			v.attached++
+			s.attached++
 		}
-		if m.works() {
-			v.working++
+		if inst.isAvailable() {
+			s.available++
 		}
-		if m.Old {
-			v.old = append(v.old, m)
-		} else if m.Ready {
-			v.proven = true
+		if inst.Old {
+			s.old = append(s.old, inst)
+		} else if inst.Ready {
+			s.canaryReady = true
 		}
 	}
-	v.inTurn()
-	return v
+	s.sortOldInstances()
+	return s
 }
 
-// inTurn sorts the old instances: blocked ones last; those in the group before detached ones, which are the
-// surge; from the zone that has the most of them, the oldest first.
-func (v *view) inTurn() {
+// sortOldInstances sorts the old instances into replacement order. The criteria, by priority, are: unblocked before blocked,
+// attached before detached (the surge capacity), not ready before ready, zones with more old instances first, and oldest first.
+func (s *groupState) sortOldInstances() {
 	perZone := map[string]int{}
-	for _, m := range v.old {
-		perZone[m.Zone]++
+	for _, inst := range s.old {
+		perZone[inst.Zone]++
 	}
-	slices.SortFunc(v.old, func(a, b Instance) int {
+	slices.SortFunc(s.old, func(a, b Instance) int {
 		return cmp.Or(
-			cmp.Compare(rank(a.Blocked), rank(b.Blocked)),
-			cmp.Compare(rank(a.Detached), rank(b.Detached)),
-			cmp.Compare(rank(a.Ready), rank(b.Ready)), // one that does no work costs nothing
+			cmp.Compare(boolToInt(a.Blocked), boolToInt(b.Blocked)),
+			cmp.Compare(boolToInt(a.Detached), boolToInt(b.Detached)),
+			cmp.Compare(boolToInt(a.Ready), boolToInt(b.Ready)), // replacing an instance that is not ready costs no capacity
 			cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 			a.Launched.Compare(b.Launched),
 			cmp.Compare(a.ID, b.ID),
@@ -161,86 +164,91 @@ func (v *view) inTurn() {
 	})
 }
 
-func rank(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// inFlight means that an instance was touched already, whose successor is not ready yet.
-func (v view) inFlight() bool {
-	return v.leaving > 0 || v.attached < v.Desired || slices.ContainsFunc(v.Instances, func(m Instance) bool {
-		return !m.Leaving && (m.Draining || !m.Old)
+// isCanaryInFlight reports whether a replacement has already started: an instance is terminating, draining or new, or the group
+// is below its desired capacity. It is called only while no new instance is ready.
+func (s groupState) isCanaryInFlight() bool {
+	return s.terminating > 0 || s.attached < s.Desired || slices.ContainsFunc(s.Instances, func(inst Instance) bool {
+		return !inst.Leaving && (inst.Draining || !inst.Old)
 	})
 }
 
-// slots is how many more instances can stop working now.
-func (v view) slots() int {
-	return max(0, v.working-(v.Desired-v.unavailable))
+// freeSlots returns how many more instances may become unavailable now.
+func (s groupState) freeSlots() int {
+	return max(0, s.available-(s.Desired-s.maxUnavailable))
 }
 
-// goOn continues what was begun. A blocked instance makes room while there are others to replace. One that is not ready
-// frees no slot: it would be drained again at once, and its drain would never reach the time limit.
-func (v view) goOn() []Action {
+// continueDrains returns an action for each instance that is already draining. A blocked instance is set aside while there are
+// others to replace, but only if it is ready. One that is not ready frees no slot, so it would be drained again at once, and its
+// drain would never time out. With SurgeOnly, every draining instance is set aside.
+func (s groupState) continueDrains() []Action {
 	var actions []Action
-	others := slices.ContainsFunc(v.old, func(m Instance) bool { return !m.Blocked && !m.Draining })
-	for _, m := range v.old {
+	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
+	for _, inst := range s.old {
 		switch {
-		case !m.Draining:
-		case v.Settings.SurgeOnly, m.Blocked && m.Ready && others:
-			actions = append(actions, Action{SetAside, m.ID})
+		case !inst.Draining:
+		case s.Settings.SurgeOnly, inst.Blocked && inst.Ready && othersWaiting:
+			actions = append(actions, Action{SetAside, inst.ID})
 		default:
-			actions = append(actions, Action{Replace, m.ID})
+			actions = append(actions, Action{Replace, inst.ID})
 		}
 	}
 	return actions
 }
 
-// detach picks instances whose turn comes last, for they work longest as the surge.
-func (v view) detach(n int, taken []Action) []Action {
+// detachForSurge detaches up to n available instances, except those in started. It picks the ones that are replaced last,
+// because they serve longest as surge capacity.
+func (s groupState) detachForSurge(n int, started []Action) []Action {
 	var actions []Action
-	for _, m := range slices.Backward(v.old) {
-		begun := slices.ContainsFunc(taken, func(a Action) bool { return a.Instance == m.ID })
-		if n > len(actions) && !m.Detached && m.works() && !begun {
-			actions = append(actions, Action{Detach, m.ID})
+	for _, inst := range slices.Backward(s.old) {
+		isStarted := slices.ContainsFunc(started, func(a Action) bool { return a.Instance == inst.ID })
+		canDetach := !inst.Detached && inst.isAvailable() && !isStarted
+		if canDetach && len(actions) < n {
+			actions = append(actions, Action{Detach, inst.ID})
 		}
 	}
 	return actions
 }
 
-// begin takes the next instances, at most limit. Those that do no work anyway cost no slot.
-func (v view) begin(slots, limit int) []Action {
+// startReplacements starts replacing up to limit old instances. Each ready instance uses one of the slots. An instance that is
+// not ready needs no slot.
+func (s groupState) startReplacements(slots, limit int) []Action {
 	var actions []Action
-	for _, m := range v.old {
-		if m.Draining || v.Settings.SurgeOnly || len(actions) == limit {
+	for _, inst := range s.old {
+		if inst.Draining || s.Settings.SurgeOnly || len(actions) == limit {
 			continue
 		}
-		if !m.Ready {
-			actions = append(actions, Action{Replace, m.ID})
+		if !inst.Ready {
+			actions = append(actions, Action{Replace, inst.ID})
 		} else if slots > 0 {
 			slots--
-			actions = append(actions, Action{Replace, m.ID})
+			actions = append(actions, Action{Replace, inst.ID})
 		}
 	}
 	return actions
 }
 
-// reason says why nothing can be done now although instances are old.
-func (v view) reason() condition.Condition {
+// waitReason explains why no action is possible although the group has old instances.
+func (s groupState) waitReason() condition.Condition {
 	switch {
-	case v.Settings.SurgeOnly && v.detached > 0:
-		return condition.Of(condition.DetachedLeftToYou, "count", v.detached)
-	case v.Settings.SurgeOnly:
+	case s.Settings.SurgeOnly && s.detached > 0:
+		return condition.Of(condition.DetachedInstances, "count", s.detached)
+	case s.Settings.SurgeOnly:
 		return condition.Of(condition.PaceAllowsNone)
 	}
-	return condition.Of(condition.PaceWaits, "working", v.working, "desired", v.Desired, "missing", v.unavailable)
+	return condition.Of(condition.PaceWaits, "working", s.available, "desired", s.Desired, "missing", s.maxUnavailable)
 }
 
-// ending is what a group without old instances waits for.
-func (v view) ending() condition.Condition {
-	if v.leaving > 0 {
-		return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances", v.leaving))
+// terminationWait returns the reason to wait while instances are terminating, or the zero condition if none are.
+func (s groupState) terminationWait() condition.Condition {
+	if s.terminating > 0 {
+		return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances", s.terminating))
 	}
 	return condition.Condition{}
 }

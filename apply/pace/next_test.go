@@ -149,10 +149,10 @@ func judge(g Group, d Decision) (complaint string) {
 		if !m.Old && m.Ready && !m.Leaving {
 			anew++
 		}
-		if m.works() && does != Replace {
+		if m.isAvailable() && does != Replace {
 			working++
 		}
-		if m.works() && does == Replace {
+		if m.isAvailable() && does == Replace {
 			taken++
 		}
 		if m.Detached && !m.Leaving || does == Detach {

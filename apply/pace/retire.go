@@ -1,28 +1,28 @@
 package pace
 
-// Retire decides about instances that nothing takes the place of: as many at a time are drained and ended as the
-// settings let be replaced side by side.
+// Retire returns the next actions for removing a group's old instances without replacing them. Up to maxSurge plus
+// maxUnavailable instances, and at least one, are drained and terminated at a time. With SurgeOnly it only waits.
 func Retire(g Group) Decision {
-	v := survey(g)
+	s := newGroupState(g)
 	if g.Settings.SurgeOnly {
-		return Decision{Wait: v.reason()}
+		return Decision{Wait: s.waitReason()}
 	}
-	under := v.leaving
+	inProgress := s.terminating
 	var d Decision
-	for _, m := range v.old {
-		if m.Draining {
-			under++
-			d.Actions = append(d.Actions, Action{End, m.ID})
+	for _, inst := range s.old {
+		if inst.Draining {
+			inProgress++
+			d.Actions = append(d.Actions, Action{End, inst.ID})
 		}
 	}
-	for _, m := range v.old {
-		if !m.Draining && under < max(1, v.surge+v.unavailable) {
-			under++
-			d.Actions = append(d.Actions, Action{End, m.ID})
+	for _, inst := range s.old {
+		if !inst.Draining && inProgress < max(1, s.maxSurge+s.maxUnavailable) {
+			inProgress++
+			d.Actions = append(d.Actions, Action{End, inst.ID})
 		}
 	}
 	if len(d.Actions) == 0 {
-		d.Wait = v.ending()
+		d.Wait = s.terminationWait()
 	}
 	return d
 }

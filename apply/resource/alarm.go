@@ -17,44 +17,44 @@ import (
 
 var alarmBusy = BusyWith("the alarm")
 
-// Alarms are bound to their names.
-func (e env) alarms() row {
+// alarms returns the handler for CloudWatch alarms. An alarm's ID is its name.
+func (e env) alarms() kindHandler {
 	a := alarms{e}
-	return handled(handler[topology.Alarm]{
-		// It checks first, because PutMetricAlarm would take over a stranger's alarm.
-		make: func(ctx context.Context, t task[topology.Alarm]) (string, error) {
-			if err := a.free(ctx, t.want); err != nil {
+	return newKindHandler(handler[topology.Alarm]{
+		// PutMetricAlarm would overwrite an alarm that the cluster does not own, so check the name first.
+		create: func(ctx context.Context, t task[topology.Alarm]) (string, error) {
+			if err := a.checkNameAvailable(ctx, t.want); err != nil {
 				return "", err
 			}
-			return t.want.Name, a.put(ctx, t)
+			return t.want.Name, a.putAlarm(ctx, t)
 		},
-		tag:    a.tag,
-		fields: []field[topology.Alarm]{{"*", a.put, later}},
-		remove: calling(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
-		late:   alarmBusy, inUse: alarmBusy,
+		updateTags: a.updateTags,
+		fields:     []fieldUpdater[topology.Alarm]{{"*", a.putAlarm, onChange}},
+		remove:     sdkCall(a.clients.CloudWatch.DeleteAlarms, func(t task[topology.Alarm], in *cloudwatch.DeleteAlarmsInput) { in.AlarmNames = []string{t.have.Name} }),
+		notReady:   alarmBusy, inUse: alarmBusy,
 	})
 }
 
 type alarms struct{ env }
 
-// free checks that no foreign alarm has the name.
-func (a alarms) free(ctx context.Context, want topology.Alarm) error {
-	arn, err := a.arn(ctx, want.Name)
+// checkNameAvailable returns an error if an alarm with the desired name exists without the cluster's ownership tag.
+func (a alarms) checkNameAvailable(ctx context.Context, want topology.Alarm) error {
+	arn, err := a.findARN(ctx, want.Name)
 	if err != nil || arn == nil {
 		return err
 	}
 	tags, err := a.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: arn})
 	if err != nil {
-		return WaitIfBusy(err, tagsLate)
+		return WaitIfBusy(err, resourceNotPropagated)
 	}
-	if !slices.ContainsFunc(tags.Tags, func(t cwtypes.Tag) bool { return owns(a.cluster, t.Key, t.Value) }) {
+	if !slices.ContainsFunc(tags.Tags, func(t cwtypes.Tag) bool { return isOwnershipTag(a.cluster, t.Key, t.Value) }) {
 		return foreignNameError(want.Ref(), errors.New("CloudWatch has an alarm of that name"))
 	}
 	return nil
 }
 
-// arn is nil if there is no such alarm.
-func (a alarms) arn(ctx context.Context, name string) (*string, error) {
+// findARN returns the ARN of the named alarm, or nil if the alarm does not exist.
+func (a alarms) findARN(ctx context.Context, name string) (*string, error) {
 	out, err := a.clients.CloudWatch.DescribeAlarms(ctx, &cloudwatch.DescribeAlarmsInput{AlarmNames: []string{name}})
 	if err != nil || len(out.MetricAlarms) == 0 {
 		return nil, err
@@ -62,9 +62,8 @@ func (a alarms) arn(ctx context.Context, name string) (*string, error) {
 	return out.MetricAlarms[0].AlarmArn, nil
 }
 
-// put makes the alarm, or makes the one of its name what is wanted; AWS takes the tags
-// for a new one only.
-func (a alarms) put(ctx context.Context, t task[topology.Alarm]) error {
+// putAlarm creates the alarm, or overwrites the one with the same name. AWS applies the tags only to a new alarm.
+func (a alarms) putAlarm(ctx context.Context, t task[topology.Alarm]) error {
 	want := t.want
 	_, err := a.clients.CloudWatch.PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
 		AlarmName: &want.Name, AlarmDescription: awsapi.Present(want.Description), Tags: alarmTags(want.Tags),
@@ -76,8 +75,8 @@ func (a alarms) put(ctx context.Context, t task[topology.Alarm]) error {
 	return err
 }
 
-// dimensionsOf names what is watched as CloudWatch does: a group by its name, what is
-// behind a load balancer by the end of its ARN.
+// dimensionsOf returns the CloudWatch dimensions of the resource that the alarm watches. An Auto Scaling group is identified by
+// its name. A target group and its load balancer are identified by the last part of their ARNs.
 func dimensionsOf(t task[topology.Alarm]) []cwtypes.Dimension {
 	watched := aws.ToString(t.idOf(t.want.Watches))
 	if t.want.Watches.Kind == topology.KindAutoScalingGroup {
@@ -90,8 +89,8 @@ func dimensionsOf(t task[topology.Alarm]) []cwtypes.Dimension {
 	}
 }
 
-func (a alarms) tag(ctx context.Context, name string, tags tagChange) error {
-	arn, err := a.arn(ctx, name)
+func (a alarms) updateTags(ctx context.Context, name string, tags tagChange) error {
+	arn, err := a.findARN(ctx, name)
 	if err == nil && arn == nil {
 		err = condition.Wait(NotShown("the alarm"))
 	}

@@ -19,39 +19,42 @@ import (
 // GroupBusy is the reason to wait while Auto Scaling refuses a change of a group.
 var GroupBusy = BusyWith("the group's last change")
 
-var groupNew = NotShown("the new group")
+var groupNotVisible = NotShown("the new group")
 
-// Auto Scaling groups are bound to their names. Neither their pin nor their instances are changed here: that needs the gate.
-func (e env) autoScalingGroups() row {
+// autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. Updates never change the pinned
+// launch template version or replace instances, because both need the quorum gate.
+func (e env) autoScalingGroups() kindHandler {
 	g := newGroups(e)
-	return handled(handler[topology.AutoScalingGroup]{
-		make: g.make, takeUp: g.takeUp,
-		tag: func(ctx context.Context, group string, tags tagChange) error { return g.tag(ctx, group, tags, true) },
-		// What AWS is not to do with the new settings is suspended before they are written, and what it may do again is
-		// resumed after.
-		fields: []field[topology.AutoScalingGroup]{
+	return newKindHandler(handler[topology.AutoScalingGroup]{
+		create: g.create, adopt: g.adopt,
+		updateTags: func(ctx context.Context, group string, tags tagChange) error {
+			return g.updateTags(ctx, group, tags, true)
+		},
+		// Scaling processes are suspended before the new settings are written and resumed afterwards, so that a process that
+		// should be suspended never acts on the new settings.
+		fields: []fieldUpdater[topology.AutoScalingGroup]{
 			{"suspendedProcesses", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-				return g.Suspend(ctx, t.id, missing(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
-			}, always},
-			{"max", g.checkSurplus, later},
-			{"warmPool", g.removeWarmPool, later},
-			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance balancerHealth subnets mixed", g.setShape, later},
-			{"targetGroups", g.setTargets, later},
-			{"classicLoadBalancers", g.setClassics, later},
-			{"metrics", g.setMetrics, always},
+				return g.Suspend(ctx, t.id, difference(t.want.SuspendedProcesses, t.have.SuspendedProcesses))
+			}, onCreateAndChange},
+			{"max", g.checkNewMaxSize, onChange},
+			{"warmPool", g.removeWarmPool, onChange},
+			{"min max protectFromScaleIn maxInstanceLifetime capacityRebalance balancerHealth subnets mixed", g.updateSettings, onChange},
+			{"targetGroups", g.setTargetGroups, onChange},
+			{"classicLoadBalancers", g.setClassicELBs, onChange},
+			{"metrics", g.setMetrics, onCreateAndChange},
 			{"suspendedProcesses", func(ctx context.Context, t task[topology.AutoScalingGroup]) error {
-				return g.Resume(ctx, t.id, missing(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
-			}, later},
-			{"warmPool", g.putWarmPool, always},
+				return g.Resume(ctx, t.id, difference(t.have.SuspendedProcesses, t.want.SuspendedProcesses))
+			}, onChange},
+			{"warmPool", g.putWarmPool, onCreateAndChange},
 		},
 		remove: func(context.Context, task[topology.AutoScalingGroup]) error {
 			return errors.New("only apply/node deletes a group, because its instances go with it")
 		},
-		late: GroupBusy,
+		notReady: GroupBusy,
 	})
 }
 
-// Groups reads and changes Auto Scaling groups. It takes no instance out of one: apply/node does.
+// Groups reads and changes Auto Scaling groups. It never removes an instance from a group; apply/node does that.
 type Groups struct {
 	api     *autoscaling.Client
 	ec2     *ec2.Client
@@ -62,18 +65,17 @@ func newGroups(e env) Groups {
 	return Groups{e.clients.AutoScaling, e.clients.EC2, e.cluster}
 }
 
-// make makes the group pinned to the template's newest version by its number. The
-// desired capacity is said here for the only time: it belongs to AWS and to
-// autoscalers from then on.
-func (g Groups) make(ctx context.Context, t task[topology.AutoScalingGroup]) (string, error) {
+// create creates the group, pinned to the latest version number of its launch template. The desired capacity is set only here.
+// Afterwards AWS and autoscalers control it.
+func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (string, error) {
 	want := t.want
-	template, err := pinTo(want, t.ids)
+	template, err := latestTemplateSpec(want, t.ids)
 	if err != nil {
 		return "", err
 	}
-	only, mixed := launchFrom(want, template)
+	plainTemplate, mixedPolicy := templateOrMixedPolicy(want, template)
 	_, err = g.api.CreateAutoScalingGroup(ctx, &autoscaling.CreateAutoScalingGroupInput{
-		AutoScalingGroupName: &want.Name, LaunchTemplate: only, MixedInstancesPolicy: mixed,
+		AutoScalingGroupName: &want.Name, LaunchTemplate: plainTemplate, MixedInstancesPolicy: mixedPolicy,
 		MinSize: aws.Int32(int32(want.Min)), MaxSize: aws.Int32(int32(want.Max)), DesiredCapacity: aws.Int32(int32(want.Min)),
 		VPCZoneIdentifier: aws.String(strings.Join(t.idsOf(want.Subnets), ",")), TargetGroupARNs: t.idsOf(want.TargetGroups),
 		LoadBalancerNames:                t.idsOf(want.ClassicLoadBalancers),
@@ -81,55 +83,55 @@ func (g Groups) make(ctx context.Context, t task[topology.AutoScalingGroup]) (st
 		MaxInstanceLifetime: awsapi.Positive(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
 	})
 	if err != nil && isPropagating(err) {
-		return "", condition.Wait(NotKnown("the new instance profile or template"))
+		return "", condition.Wait(NotShown("the new instance profile or template"))
 	}
-	return want.Name, WaitIfBusy(err, NotKnown("all that the group needs"))
+	return want.Name, WaitIfBusy(err, NotShown("all that the group needs"))
 }
 
-// pinTo names the template's newest version by its number: with $Latest an instance
-// that dies at night would be replaced by one that differs from its siblings.
-func pinTo(group topology.AutoScalingGroup, ids topology.Bindings) (*asgtypes.LaunchTemplateSpecification, error) {
+// latestTemplateSpec refers to the latest version of the group's launch template by number. With $Latest, Auto Scaling could
+// replace a failed instance with a version that has not been rolled out.
+func latestTemplateSpec(group topology.AutoScalingGroup, ids topology.Bindings) (*asgtypes.LaunchTemplateSpecification, error) {
 	id, err := RequireID(ids, group.LaunchTemplate)
 	if err != nil {
 		return nil, err
 	}
-	version, err := RequireID(ids, versionOf(group.LaunchTemplate))
+	version, err := RequireID(ids, latestVersionRef(group.LaunchTemplate))
 	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: &id, Version: &version}, err
 }
 
-// isPropagating reports that Auto Scaling refuses a template because of something that was
-// made seconds ago in IAM or EC2. It has no code of its own for that.
+// isPropagating reports whether Auto Scaling rejected a launch template because a new IAM or EC2 resource has not propagated
+// yet. There is no specific error code for this, so the message is checked.
 func isPropagating(err error) bool {
 	if awsapi.Code(err) != "ValidationError" {
 		return false
 	}
 	if isImageMissing(err) {
-		return false // images are not the cluster's to make
+		return false // Quorate does not create AMIs, so waiting would not help
 	}
 	text := strings.ToLower(err.Error())
 	return awsapi.Propagating(err) || strings.Contains(text, "does not exist")
 }
 
-// isImageMissing reports that Auto Scaling refuses a version of a template because of its AMI.
+// isImageMissing reports whether Auto Scaling rejected a launch template version because of its AMI.
 func isImageMissing(err error) bool {
 	text := strings.ToLower(err.Error())
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
-// takeUp tells whose the group of that name is. Ours may be one that AWS is still
-// deleting.
-func (g Groups) takeUp(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
+// adopt handles a name conflict, and never returns an ID. If the cluster owns the existing group, it returns a wait error,
+// because AWS may still be deleting that group. Otherwise the name conflict is an error.
+func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
 	found, err := g.Live(ctx, t.want)
 	if err != nil {
 		return "", err
 	}
-	if slices.ContainsFunc(found.Tags, func(t asgtypes.TagDescription) bool { return owns(g.cluster, t.Key, t.Value) }) {
+	if slices.ContainsFunc(found.Tags, func(t asgtypes.TagDescription) bool { return isOwnershipTag(g.cluster, t.Key, t.Value) }) {
 		return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the group already exists, or is still being deleted"))
 	}
 	return "", foreignNameError(t.want.Ref(), conflict)
 }
 
-// Find describes the groups of these names that exist.
+// Find describes the named groups. Groups that do not exist are omitted.
 func (g Groups) Find(ctx context.Context, names ...string) ([]asgtypes.AutoScalingGroup, error) {
 	out, err := g.api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: names})
 	if err != nil {
@@ -138,8 +140,8 @@ func (g Groups) Find(ctx context.Context, names ...string) ([]asgtypes.AutoScali
 	return out.AutoScalingGroups, nil
 }
 
-// groupsOf lists all groups of the cluster as they are now: a plan may be older than the last one of them.
-func groupsOf(ctx context.Context, api *autoscaling.Client, cluster string) ([]asgtypes.AutoScalingGroup, error) {
+// listClusterGroups lists all groups that the cluster owns. It asks AWS, because a group may be newer than the plan.
+func listClusterGroups(ctx context.Context, api *autoscaling.Client, cluster string) ([]asgtypes.AutoScalingGroup, error) {
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.OwnershipTag(cluster)), Values: []string{string(topology.Owned)}}},
 	})
@@ -148,8 +150,8 @@ func groupsOf(ctx context.Context, api *autoscaling.Client, cluster string) ([]a
 	})
 }
 
-// setShape sends only what differs.
-func (g Groups) setShape(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+// updateSettings calls UpdateAutoScalingGroup with only the settings that changed.
+func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	want := t.want
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &t.id}
 	if t.change.Has("min") {
@@ -162,7 +164,7 @@ func (g Groups) setShape(ctx context.Context, t task[topology.AutoScalingGroup])
 		in.NewInstancesProtectedFromScaleIn = &want.ProtectFromScaleIn
 	}
 	if t.change.Has("maxInstanceLifetime") {
-		in.MaxInstanceLifetime = aws.Int32(int32(want.MaxInstanceLifetime)) // zero takes the limit away
+		in.MaxInstanceLifetime = aws.Int32(int32(want.MaxInstanceLifetime)) // zero removes the limit
 	}
 	if t.change.Has("capacityRebalance") {
 		in.CapacityRebalance = &want.CapacityRebalance
@@ -174,47 +176,49 @@ func (g Groups) setShape(ctx context.Context, t task[topology.AutoScalingGroup])
 		in.VPCZoneIdentifier = aws.String(strings.Join(t.idsOf(want.Subnets), ","))
 	}
 	if t.change.Has("mixed") {
-		pinned, err := g.pinned(ctx, want)
+		pinned, err := g.currentTemplateSpec(ctx, want)
 		if err != nil {
 			return err
 		}
-		in.LaunchTemplate, in.MixedInstancesPolicy = launchFrom(want, pinned)
+		in.LaunchTemplate, in.MixedInstancesPolicy = templateOrMixedPolicy(want, pinned)
 	}
 	_, err := g.api.UpdateAutoScalingGroup(ctx, in)
 	return err
 }
 
-// setTargets attaches before it detaches, so that the instances stay reachable. What it detaches it compares by id: a target
-// group that AWS did not list was taken for another's, and may be the wanted one.
-func (g Groups) setTargets(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
-	if attach := t.idsOf(missing(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
+// setTargetGroups attaches the new target groups before it detaches the old ones, so that the instances stay reachable.
+//
+// The groups to detach are compared by ID, not by reference. If AWS failed to list one of the cluster's target groups, it was
+// observed as an external one under another reference, and may in fact be the desired one.
+func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
+	if attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: attach})
 	}
-	if detach := missing(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups)); err == nil && len(detach) > 0 {
+	if detach := difference(t.idsOf(t.have.TargetGroups), t.idsOf(t.want.TargetGroups)); err == nil && len(detach) > 0 {
 		_, err = g.api.DetachLoadBalancerTargetGroups(ctx, &autoscaling.DetachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: detach})
 	}
 	return err
 }
 
-// setClassics attaches before it detaches, like setTargets. The cluster's own one is not detached here:
-// that is the end of it.
-func (g Groups) setClassics(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
-	if attach := t.idsOf(missing(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
+// setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only external ones. The
+// cluster's own is detached when it is deleted.
+func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
+	if attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: attach})
 	}
-	foreign := slices.DeleteFunc(missing(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
+	foreign := slices.DeleteFunc(difference(t.have.ClassicLoadBalancers, t.want.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind == topology.KindClassicELB })
 	if err == nil && len(foreign) > 0 {
 		_, err = g.api.DetachLoadBalancers(ctx, &autoscaling.DetachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: t.idsOf(foreign)})
 	}
 	return err
 }
 
-// setMetrics makes no call without metrics: an empty list would mean all of them.
+// setMetrics enables and disables group metrics. It never sends an empty list, which AWS would read as all metrics.
 func (g Groups) setMetrics(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
-	if add := missing(t.want.Metrics, t.have.Metrics); len(add) > 0 {
+	if add := difference(t.want.Metrics, t.have.Metrics); len(add) > 0 {
 		_, err = g.api.EnableMetricsCollection(ctx, &autoscaling.EnableMetricsCollectionInput{AutoScalingGroupName: &t.id, Granularity: aws.String("1Minute"), Metrics: add})
 	}
-	if unwanted := missing(t.have.Metrics, t.want.Metrics); err == nil && len(unwanted) > 0 {
+	if unwanted := difference(t.have.Metrics, t.want.Metrics); err == nil && len(unwanted) > 0 {
 		_, err = g.api.DisableMetricsCollection(ctx, &autoscaling.DisableMetricsCollectionInput{AutoScalingGroupName: &t.id, Metrics: unwanted})
 	}
 	return err
@@ -229,7 +233,7 @@ func (g Groups) Suspend(ctx context.Context, group string, processes []string) e
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// Resume is the opposite of [Groups.Suspend].
+// Resume resumes scaling processes. It makes no call for an empty list, which would mean all of them.
 func (g Groups) Resume(ctx context.Context, group string, processes []string) error {
 	if len(processes) == 0 {
 		return nil
@@ -238,9 +242,9 @@ func (g Groups) Resume(ctx context.Context, group string, processes []string) er
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// checkSurplus waits if the group has grown beyond its new maximum since the plan was made. Auto Scaling would terminate the
-// surplus at once, without draining it.
-func (g Groups) checkSurplus(ctx context.Context, t task[topology.AutoScalingGroup]) error {
+// checkNewMaxSize returns a wait error if the group has grown beyond its new maximum size since the plan was made. Auto Scaling
+// would terminate the surplus instances at once, without draining them.
+func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	if t.want.Max >= t.have.Max {
 		return nil
 	}
@@ -251,7 +255,8 @@ func (g Groups) checkSurplus(ctx context.Context, t task[topology.AutoScalingGro
 	return err
 }
 
-// ActiveInstances are the instances that make up the group's capacity.
+// ActiveInstances returns the instances that count towards the group's capacity: all that are not in the warm pool, terminating
+// or detaching.
 func ActiveInstances(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
 	return slices.DeleteFunc(slices.Clone(group.Instances), func(i asgtypes.Instance) bool {
 		state := string(i.LifecycleState)
@@ -259,14 +264,14 @@ func ActiveInstances(group asgtypes.AutoScalingGroup) []asgtypes.Instance {
 	})
 }
 
-// tag sets tags of a group and takes them away. Those that are passed on reach the instances.
-func (g Groups) tag(ctx context.Context, group string, tags tagChange, propagate bool) error {
-	gone := topology.Tags{}
+// updateTags sets and removes tags on a group. If propagate is true, new instances inherit the tags.
+func (g Groups) updateTags(ctx context.Context, group string, tags tagChange, propagate bool) error {
+	removed := topology.Tags{}
 	for _, key := range tags.drop {
-		gone[key] = ""
+		removed[key] = ""
 	}
-	return WaitIfBusy(retag(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
-		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: groupTags(group, gone, propagate)}), GroupBusy)
+	return WaitIfBusy(applyTagChange(ctx, tags, g.api.CreateOrUpdateTags, &autoscaling.CreateOrUpdateTagsInput{Tags: groupTags(group, tags.set, propagate)},
+		g.api.DeleteTags, &autoscaling.DeleteTagsInput{Tags: groupTags(group, removed, propagate)}), GroupBusy)
 }
 
 func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag {
@@ -275,7 +280,8 @@ func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag 
 	})
 }
 
-// Start gives an empty group a minimum, so that it launches instances again. subnetIDs is nil if it keeps its subnets.
+// Start sets the minimum size of an empty group, so that it launches instances again, and raises the maximum size if needed. If
+// subnetIDs is nil, the group keeps its subnets.
 func (g Groups) Start(ctx context.Context, group topology.AutoScalingGroup, minSize int, subnetIDs []string) error {
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group.Name, MinSize: aws.Int32(int32(minSize))}
 	if group.Max < minSize {
@@ -288,7 +294,7 @@ func (g Groups) Start(ctx context.Context, group topology.AutoScalingGroup, minS
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// IsScaledToZero reports that a group wants no instance, and has none that counts.
+// IsScaledToZero reports whether the group has a desired capacity of zero and no active instances.
 func (g Groups) IsScaledToZero(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	live, err := g.Live(ctx, group)
 	return err == nil && aws.ToInt32(live.DesiredCapacity) == 0 && len(ActiveInstances(live)) == 0, err

@@ -61,7 +61,7 @@ func TestGroupIsPinnedToAVersionByItsNumberOnlyByPin(t *testing.T) {
 		w.update(t, want)
 		wantGroup(t, w, want, "1")
 
-		if err := newGroups(w.env).pin(t.Context(), want, w.ids); err != nil {
+		if err := newGroups(w.env).pinToLatestVersion(t.Context(), want, w.ids); err != nil {
 			t.Fatal(err)
 		}
 		wantGroup(t, w, want, "2")

@@ -25,13 +25,13 @@ type Balancers struct {
 // BalancerBusy is the reason to wait while a load balancer refuses to register or deregister an instance.
 var BalancerBusy = BusyWith("the load balancer, or does not know the instance yet")
 
-// With returns Balancers for other load balancers than the cluster's own.
+// With returns a copy that resolves references with ids, for load balancers that are not the cluster's own.
 func (b Balancers) With(ids topology.Bindings) Balancers {
 	b.ids = func() topology.Bindings { return ids }
 	return b
 }
 
-// Register puts an instance back.
+// Register registers an instance with the target group or Classic load balancer that ref refers to.
 func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance string) error {
 	id, err := RequireID(b.ids(), ref)
 	switch {
@@ -47,10 +47,10 @@ func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance stri
 	return WaitIfBusy(err, BalancerBusy)
 }
 
-// Health asks every load balancer how the instances behind it are.
+// Health returns the state of each instance, by instance ID, for each target group or Classic load balancer in refs.
 func (b Balancers) Health(ctx context.Context, refs []topology.Ref) (map[topology.Ref]map[string]controlplane.TargetState, error) {
 	ids := b.ids()
-	answers, err := awsapi.Each(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]controlplane.TargetState, error) {
+	results, err := awsapi.Each(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]controlplane.TargetState, error) {
 		id, ok := ids.ID(ref)
 		switch {
 		case !ok:
@@ -62,12 +62,12 @@ func (b Balancers) Health(ctx context.Context, refs []topology.Ref) (map[topolog
 	})
 	targets := map[topology.Ref]map[string]controlplane.TargetState{}
 	for i, ref := range refs {
-		targets[ref] = answers[i]
+		targets[ref] = results[i]
 	}
 	return targets, err
 }
 
-// targetHealth tells of the instances behind a target group, by id.
+// targetHealth returns the state of each instance in a target group, by instance ID.
 func targetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, arn string) (map[string]controlplane.TargetState, error) {
 	out, err := api.DescribeTargetHealth(ctx, &elb.DescribeTargetHealthInput{TargetGroupArn: &arn})
 	if err != nil {
@@ -82,12 +82,12 @@ func targetHealth(ctx context.Context, api elb.DescribeTargetHealthAPIClient, ar
 	return byInstance, nil
 }
 
-// classicDraining is how AWS describes an instance whose connections are drained; the state has no word
-// for that and stays InService
-// (docs.aws.amazon.com/elasticloadbalancing/latest/APIReference/API_InstanceState.html).
+// classicDraining is the description of an instance whose connections are being drained. There is no state for this: the
+// instance stays InService (docs.aws.amazon.com/elasticloadbalancing/latest/APIReference/API_InstanceState.html).
 const classicDraining = "Instance deregistration currently in progress."
 
-// classicHealth is [targetHealth] for a Classic load balancer, in the words of target groups.
+// classicHealth returns the state of each instance behind a Classic load balancer, by instance ID. The states are translated to
+// those of target groups.
 func classicHealth(ctx context.Context, api classicelb.DescribeInstanceHealthAPIClient, name string) (map[string]controlplane.TargetState, error) {
 	out, err := api.DescribeInstanceHealth(ctx, &classicelb.DescribeInstanceHealthInput{LoadBalancerName: &name})
 	if err != nil {

@@ -12,12 +12,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// What instances of a group boot from belongs to the template version that the group is pinned to: an instance
-// whose configuration has another hash than its user data say waits, and asks again every 30 seconds. So each
-// version that a group is pinned to has its files kept first, and a reconcile that finds a group with the files of another
-// version, because a roll was cut off or went back, puts those of its own in their place.
+// A group's boot files belong to the launch template version that the group is pinned to. If the hash of nodeupconfig.yaml
+// differs from the one in its user data, an instance does not boot, and retries every 30 seconds.
+//
+// The boot files of a version are therefore archived before a group is pinned to it. If a rollout was interrupted or rolled
+// back, a group may have the files of another version. The next reconcile then restores the right ones from the archive.
 
-// BootFiles keeps and writes the files that instances boot from.
+// BootFiles writes the files in the state store that instances boot from, and archives them per launch template version.
 type BootFiles struct {
 	store   *stateStore
 	cluster string
@@ -25,34 +26,35 @@ type BootFiles struct {
 	ids     func() topology.Bindings
 }
 
-// kept is the folder of a version. It is beside those of the clusters, for kops deletes no cluster in whose folder
-// there is a file that it does not know.
-func (b BootFiles) kept(ids topology.Bindings, group, version string) (object, error) {
-	folder, err := folderOf(ids)
-	return folder.beside(".quorate", b.cluster, "boot", group, version), err
+// archiveFolder returns the folder for the archived boot files of a launch template version. It is outside the cluster's folder,
+// because kops refuses to delete a cluster whose folder contains unknown files.
+func (b BootFiles) archiveFolder(ids topology.Bindings, group, version string) (s3Path, error) {
+	folder, err := clusterFolder(ids)
+	return folder.sibling(".quorate", b.cluster, "boot", group, version), err
 }
 
-// keep writes down the files of a template version. A group that names its version by a word has none of its own.
-func (b BootFiles) keep(ctx context.Context, ids topology.Bindings, group topology.AutoScalingGroup, version string) error {
+// archiveFiles saves a copy of the group's boot files for a launch template version. It does nothing if the version is empty or
+// an alias such as $Latest.
+func (b BootFiles) archiveFiles(ctx context.Context, ids topology.Bindings, group topology.AutoScalingGroup, version string) error {
 	if version == "" || strings.HasPrefix(version, "$") {
 		return nil
 	}
-	folder, err := b.kept(ids, group.Name, version)
+	folder, err := b.archiveFolder(ids, group.Name, version)
 	for _, f := range group.BootFiles {
 		if err == nil {
-			err = b.store.put(ctx, folder.below(f.Path), f.Content, false)
+			err = b.store.put(ctx, folder.join(f.Path), f.Content, false)
 		}
 	}
 	return err
 }
 
-// write puts files where instances read them. The configuration comes last, as instances wait for it: none finds
-// it with another version of the other files.
-func (b BootFiles) write(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
-	for _, f := range slices.Concat(split(files)) {
-		at, err := fileAt(ids, f.Path)
+// writeFiles writes boot files to the paths that instances read. nodeupconfig.yaml is written last. Instances wait for that
+// file, so they never combine it with older versions of the other files.
+func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files []topology.BootFile) error {
+	for _, f := range slices.Concat(splitConfigFiles(files)) {
+		location, err := resolveStorePath(ids, f.Path)
 		if err == nil {
-			err = b.store.put(ctx, at, f.Content, false)
+			err = b.store.put(ctx, location, f.Content, false)
 		}
 		if err != nil {
 			return fmt.Errorf("write %s: %w", f.Path, err)
@@ -61,112 +63,122 @@ func (b BootFiles) write(ctx context.Context, ids topology.Bindings, files []top
 	return nil
 }
 
-// split parts the files whose hash instances compare from the others.
-func split(files []topology.BootFile) (others, configuration []topology.BootFile) {
+// splitConfigFiles separates nodeupconfig.yaml, whose hash instances verify, from the other boot files.
+func splitConfigFiles(files []topology.BootFile) (others, configuration []topology.BootFile) {
 	isOther := func(f topology.BootFile) bool { return !f.Configures() }
 	return slices.DeleteFunc(slices.Clone(files), topology.BootFile.Configures), slices.DeleteFunc(slices.Clone(files), isOther)
 }
 
-// read gives the files that were kept for a version; none without a state store.
-func (b BootFiles) read(ctx context.Context, ids topology.Bindings, group, version string) (files []topology.BootFile, err error) {
+// readArchive returns the archived boot files of a launch template version, or none if the state store's location is unknown.
+func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group, version string) (files []topology.BootFile, err error) {
 	if _, known := ids[topology.Ref{Kind: topology.KindStateStore}]; !known {
 		return nil, nil
 	}
-	folder, err := b.kept(ids, group, version)
+	folder, err := b.archiveFolder(ids, group, version)
 	if err != nil {
 		return nil, err
 	}
-	names, err := b.store.names(ctx, folder)
+	names, err := b.store.listFiles(ctx, folder)
 	if err != nil {
 		return nil, err
 	}
 	return awsapi.Each(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
-		text, _, err := b.store.tagged(ctx, folder.below(name))
+		text, _, err := b.store.getObject(ctx, folder.join(name))
 		return topology.BootFile{Path: name, Content: text}, err
 	})
 }
 
-// booted is the group of a change whose instances are nodes, and so boot from files of the state store.
-func booted(r topology.Resource) (topology.AutoScalingGroup, bool) {
+// groupWithBootFiles returns r as an Auto Scaling group, and whether it is a group that has boot files. Only groups of
+// Kubernetes nodes have them.
+func groupWithBootFiles(r topology.Resource) (topology.AutoScalingGroup, bool) {
 	group, ok := r.(topology.AutoScalingGroup)
 	return group, ok && len(group.BootFiles) > 0
 }
 
-// Read returns the files that were kept for a template version of a group.
+// Read returns the archived boot files of a group for a launch template version.
 func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.BootFile, error) {
-	return b.read(ctx, b.ids(), group, version)
+	return b.readArchive(ctx, b.ids(), group, version)
 }
 
-// Keep saves what a group boots from before its rollout begins: kops may have written it.
+// Keep archives a group's current boot files before its rollout starts. If kops wrote them, they are not archived yet. It skips
+// files that do not match the hash in the group's user data.
 func (b BootFiles) Keep(ctx context.Context, have topology.Resource, version string) error {
-	group, boots := booted(have)
-	if !boots || !group.Boots() {
+	group, hasBootFiles := groupWithBootFiles(have)
+	if !hasBootFiles || !group.Boots() {
 		return nil
 	}
-	return b.keep(ctx, b.ids(), group, version)
+	return b.archiveFiles(ctx, b.ids(), group, version)
 }
 
-// writeForNewGroup does nothing for a resource of another kind.
+// writeForNewGroup archives and writes the boot files of a group that is about to be created. It does nothing for other kinds of
+// resource.
 func (b BootFiles) writeForNewGroup(ctx context.Context, want topology.Resource) error {
-	group, boots := booted(want)
-	if pending := bootFilesPending(want); pending != nil || !boots {
-		return pending
-	}
-	ids := b.ids()
-	if err := b.keep(ctx, ids, group, ids[versionOf(group.LaunchTemplate)]); err != nil {
+	if err := checkBootFilesKnown(want); err != nil {
 		return err
 	}
-	return b.write(ctx, ids, group.BootFiles)
+	group, hasBootFiles := groupWithBootFiles(want)
+	if !hasBootFiles {
+		return nil
+	}
+	ids := b.ids()
+	if err := b.archiveFiles(ctx, ids, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
+		return err
+	}
+	return b.writeFiles(ctx, ids, group.BootFiles)
 }
 
-// contentUnknown waits for the content of something that instances boot from.
-func contentUnknown(why string) error {
+// waitForContent returns the wait error for a file or user data whose content cannot be rendered yet.
+func waitForContent(why string) error {
 	return condition.WaitIdle(condition.Of(condition.ContentUnknown, "why", why))
 }
 
-func bootFilesPending(want topology.Resource) error {
+// checkBootFilesKnown returns a wait error if want is a group whose boot files cannot be rendered yet.
+func checkBootFilesKnown(want topology.Resource) error {
 	if group, ok := want.(topology.AutoScalingGroup); ok && group.BootFilesPending != "" {
-		return contentUnknown(group.BootFilesPending)
+		return waitForContent(group.BootFilesPending)
 	}
 	return nil
 }
 
-// Pin pins a group to its new template version and gives it the files of that. Until they are all written its next
-// instance waits. Pinned first, a group that AWS is busy with keeps what it has.
+// Pin pins a group to the latest version of its launch template, and then writes the boot files of that version. A new instance
+// waits until all files are written. The pin comes first, so that the group keeps its old files if AWS refuses it.
 func (b BootFiles) Pin(ctx context.Context, group topology.AutoScalingGroup) error {
-	if err := bootFilesPending(group); err != nil {
+	if err := checkBootFilesKnown(group); err != nil {
 		return err
 	}
 	ids := b.ids()
-	if _, boots := booted(group); boots {
-		if err := b.keep(ctx, ids, group, ids[versionOf(group.LaunchTemplate)]); err != nil {
+	if _, hasBootFiles := groupWithBootFiles(group); hasBootFiles {
+		if err := b.archiveFiles(ctx, ids, group, ids[latestVersionRef(group.LaunchTemplate)]); err != nil {
 			return err
 		}
 	}
-	if err := b.groups.pin(ctx, group, ids); err != nil {
+	if err := b.groups.pinToLatestVersion(ctx, group, ids); err != nil {
 		return err
 	}
-	return b.write(ctx, ids, group.BootFiles)
+	return b.writeFiles(ctx, ids, group.BootFiles)
 }
 
-// Correct writes boot files that differ although the group is pinned as it is to be.
+// Correct rewrites a group's boot files if they have drifted although the pinned launch template version stays the same.
 func (b BootFiles) Correct(ctx context.Context, c diff.Change) error {
-	want, boots := booted(c.Want)
+	if err := checkBootFilesKnown(c.Want); err != nil {
+		return err
+	}
+	want, hasBootFiles := groupWithBootFiles(c.Want)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if pending := bootFilesPending(c.Want); pending != nil || !boots || c.MovesPin() || slices.Equal(want.BootFiles, have.BootFiles) {
-		return pending
+	if !hasBootFiles || c.MovesPin() || slices.Equal(want.BootFiles, have.BootFiles) {
+		return nil
 	}
 	live, err := b.groups.Group(ctx, want.Name)
 	if err != nil {
 		return err
 	}
-	if err := b.keep(ctx, b.ids(), want, live.Pinned); err != nil {
+	if err := b.archiveFiles(ctx, b.ids(), want, live.Pinned); err != nil {
 		return err
 	}
-	return b.write(ctx, b.ids(), want.BootFiles)
+	return b.writeFiles(ctx, b.ids(), want.BootFiles)
 }
 
-// Restore gives a group back the files of the version that it is pinned to. It reports whether any were kept.
+// Restore writes the archived boot files of the version that the group is pinned to. It reports whether the archive had any.
 func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	live, err := b.groups.Group(ctx, group.Name)
 	if err != nil || !live.Templated {
@@ -176,26 +188,28 @@ func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup)
 	if err != nil {
 		return false, err
 	}
-	return len(files) > 0, b.write(ctx, b.ids(), files)
+	return len(files) > 0, b.writeFiles(ctx, b.ids(), files)
 }
 
-// StepBack pins a group to the version that worked, and gives it the files of that. Those of etcd go before the pin: no hash
-// would tell the next reconcile that they are still to be written.
+// StepBack rolls a group back to an earlier launch template version, and restores the boot files of that version.
+//
+// All files except nodeupconfig.yaml, such as those of etcd, are written before the pin changes. No hash covers them, so after a
+// crash the next reconcile could not tell that they still have to be written.
 func (b BootFiles) StepBack(ctx context.Context, group, version string) error {
 	files, err := b.Read(ctx, group, version)
-	others, configuration := split(files)
+	others, configuration := splitConfigFiles(files)
 	if err == nil {
-		err = b.write(ctx, b.ids(), others)
+		err = b.writeFiles(ctx, b.ids(), others)
 	}
 	if err != nil {
 		return err
 	}
 	live, err := b.groups.Live(ctx, topology.AutoScalingGroup{Name: group})
 	if err == nil {
-		_, err = b.groups.api.UpdateAutoScalingGroup(ctx, pinnedTo(live, version))
+		_, err = b.groups.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, version))
 	}
 	if err != nil {
 		return WaitIfBusy(err, GroupBusy)
 	}
-	return b.write(ctx, b.ids(), configuration)
+	return b.writeFiles(ctx, b.ids(), configuration)
 }

@@ -16,50 +16,52 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var classicBusy = NotKnown("the Classic load balancer, or what it needs,")
+var classicBusy = NotShown("the Classic load balancer, or what it needs,")
 
-// Classic load balancers are bound to their names, which AWS keeps unique in a region.
-func (e env) classicELBs() row {
+// classicELBs returns the handler for Classic load balancers. The ID is the name, which is unique within a region.
+func (e env) classicELBs() kindHandler {
 	l := classicELBs{e}
-	return handled(handler[topology.ClassicELB]{
-		make: l.make, takeUp: l.takeUp, tag: l.tag,
-		fields: []field[topology.ClassicELB]{
-			{"securityGroups", calling(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
-				in.LoadBalancerName, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
-			}), later},
-			{"subnets", calling(l.clients.ClassicELB.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
-				in.LoadBalancerName, in.Subnets = &t.id, t.idsOf(missing(t.want.Subnets, t.have.Subnets)) // diff refuses to give a zone up
-			}), later},
-			{"listeners", l.setListeners, later},
-			{"healthCheck", l.setHealthCheck, always},
-			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, always},
+	return newKindHandler(handler[topology.ClassicELB]{
+		create: l.create, adopt: l.adopt, updateTags: l.updateTags,
+		fields: []fieldUpdater[topology.ClassicELB]{
+			{"securityGroups", sdkCall(l.clients.ClassicELB.ApplySecurityGroupsToLoadBalancer, func(t task[topology.ClassicELB], in *classicelb.ApplySecurityGroupsToLoadBalancerInput) {
+				in.LoadBalancerName = &t.id
+				in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
+			}), onChange},
+			{"subnets", sdkCall(l.clients.ClassicELB.AttachLoadBalancerToSubnets, func(t task[topology.ClassicELB], in *classicelb.AttachLoadBalancerToSubnetsInput) {
+				in.LoadBalancerName = &t.id
+				in.Subnets = t.idsOf(difference(t.want.Subnets, t.have.Subnets)) // package diff forbids removing a zone
+			}), onChange},
+			{"listeners", l.setListeners, onChange},
+			{"healthCheck", l.setHealthCheck, onCreateAndChange},
+			{"crossZone idleTimeout drainingTimeout accessLog", l.setAttributes, onCreateAndChange},
 		},
-		remove: l.remove, late: classicBusy, inUse: classicBusy,
+		remove: l.remove, notReady: classicBusy, inUse: classicBusy,
 	})
 }
 
 type classicELBs struct{ env }
 
-func (l classicELBs) make(ctx context.Context, t task[topology.ClassicELB]) (string, error) {
+func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (string, error) {
 	in := &classicelb.CreateLoadBalancerInput{
 		LoadBalancerName: &t.want.AWSName, Subnets: t.idsOf(t.want.Subnets), SecurityGroups: t.idsOf(t.want.SecurityGroups),
 		Listeners: classicListeners(t.want.Listeners), Tags: classicTags(t.want.Tags),
 	}
 	if t.want.Internal {
-		in.Scheme = aws.String("internal") // the other one has no word in this API
+		in.Scheme = aws.String("internal") // internet-facing is the default
 	}
 	_, err := l.clients.ClassicELB.CreateLoadBalancer(ctx, in)
 	return t.want.AWSName, err
 }
 
-// takeUp accepts the load balancer of that name if it is ours.
-func (l classicELBs) takeUp(ctx context.Context, t task[topology.ClassicELB], conflict error) (string, error) {
+// adopt returns the name of the existing load balancer if the cluster owns it.
+func (l classicELBs) adopt(ctx context.Context, t task[topology.ClassicELB], conflict error) (string, error) {
 	out, err := l.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{t.want.AWSName}})
 	if err != nil {
 		return "", err
 	}
 	for _, d := range out.TagDescriptions {
-		if slices.ContainsFunc(d.Tags, func(t classictypes.Tag) bool { return owns(l.cluster, t.Key, t.Value) }) {
+		if slices.ContainsFunc(d.Tags, func(t classictypes.Tag) bool { return isOwnershipTag(l.cluster, t.Key, t.Value) }) {
 			return t.want.AWSName, nil
 		}
 	}
@@ -68,10 +70,10 @@ func (l classicELBs) takeUp(ctx context.Context, t task[topology.ClassicELB], co
 
 func classicListeners(list []topology.ClassicListener) []classictypes.Listener {
 	var listeners []classictypes.Listener
-	for _, at := range list {
+	for _, listener := range list {
 		listeners = append(listeners, classictypes.Listener{
-			LoadBalancerPort: int32(at.Port), Protocol: &at.Protocol, InstancePort: aws.Int32(int32(at.InstancePort)),
-			InstanceProtocol: &at.InstanceProtocol, SSLCertificateId: awsapi.Present(at.Certificate),
+			LoadBalancerPort: int32(listener.Port), Protocol: &listener.Protocol, InstancePort: aws.Int32(int32(listener.InstancePort)),
+			InstanceProtocol: &listener.InstanceProtocol, SSLCertificateId: awsapi.Present(listener.Certificate),
 		})
 	}
 	return listeners
@@ -92,55 +94,55 @@ func (l classicELBs) setHealthCheck(ctx context.Context, t task[topology.Classic
 	return err
 }
 
-// setAttributes sends all of them: one call sets them together.
+// setAttributes sends all attributes, changed or not, in one call.
 func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicELB]) error {
 	want := t.want
-	set := &classictypes.LoadBalancerAttributes{
+	attributes := &classictypes.LoadBalancerAttributes{
 		CrossZoneLoadBalancing: &classictypes.CrossZoneLoadBalancing{Enabled: want.CrossZone},
 		ConnectionSettings:     &classictypes.ConnectionSettings{IdleTimeout: aws.Int32(int32(want.IdleTimeout))},
 		ConnectionDraining:     &classictypes.ConnectionDraining{Enabled: want.DrainingTimeout > 0, Timeout: awsapi.Positive(want.DrainingTimeout)},
 		AccessLog:              &classictypes.AccessLog{Enabled: want.AccessLog.Bucket != ""},
 	}
 	if log := want.AccessLog; log.Bucket != "" {
-		set.AccessLog.S3BucketName = &log.Bucket
-		set.AccessLog.S3BucketPrefix = &log.Prefix
-		set.AccessLog.EmitInterval = aws.Int32(int32(log.Interval))
+		attributes.AccessLog.S3BucketName = &log.Bucket
+		attributes.AccessLog.S3BucketPrefix = &log.Prefix
+		attributes.AccessLog.EmitInterval = aws.Int32(int32(log.Interval))
 	}
-	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: set})
+	_, err := l.clients.ClassicELB.ModifyLoadBalancerAttributes(ctx, &classicelb.ModifyLoadBalancerAttributesInput{LoadBalancerName: &t.id, LoadBalancerAttributes: attributes})
 	return err
 }
 
-func (l classicELBs) tag(ctx context.Context, name string, tags tagChange) error {
-	gone := &classicelb.RemoveTagsInput{LoadBalancerNames: []string{name}}
+func (l classicELBs) updateTags(ctx context.Context, name string, tags tagChange) error {
+	removeInput := &classicelb.RemoveTagsInput{LoadBalancerNames: []string{name}}
 	for _, key := range tags.drop {
-		gone.Tags = append(gone.Tags, classictypes.TagKeyOnly{Key: &key})
+		removeInput.Tags = append(removeInput.Tags, classictypes.TagKeyOnly{Key: &key})
 	}
-	return retag(ctx, tags, l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)}, l.clients.ClassicELB.RemoveTags, gone)
+	return applyTagChange(ctx, tags, l.clients.ClassicELB.AddTags, &classicelb.AddTagsInput{LoadBalancerNames: []string{name}, Tags: classicTags(tags.set)}, l.clients.ClassicELB.RemoveTags, removeInput)
 }
 
-// setListeners changes the certificate of a port that stays, opens new ports, and closes others last.
+// setListeners updates the certificates of existing ports, then opens new ports, and finally closes the unwanted ones.
 func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicELB]) error {
-	without := func(list []topology.ClassicListener, ports []topology.ClassicListener) []topology.ClassicListener {
-		return slices.DeleteFunc(slices.Clone(list), func(at topology.ClassicListener) bool {
-			return slices.ContainsFunc(ports, func(other topology.ClassicListener) bool { return other.Port == at.Port })
+	withoutPortsOf := func(list []topology.ClassicListener, others []topology.ClassicListener) []topology.ClassicListener {
+		return slices.DeleteFunc(slices.Clone(list), func(listener topology.ClassicListener) bool {
+			return slices.ContainsFunc(others, func(other topology.ClassicListener) bool { return other.Port == listener.Port })
 		})
 	}
-	open := without(t.want.Listeners, t.have.Listeners)
-	for _, at := range missing(missing(t.want.Listeners, t.have.Listeners), open) {
+	added := withoutPortsOf(t.want.Listeners, t.have.Listeners)
+	for _, listener := range difference(difference(t.want.Listeners, t.have.Listeners), added) {
 		if _, err := l.clients.ClassicELB.SetLoadBalancerListenerSSLCertificate(ctx, &classicelb.SetLoadBalancerListenerSSLCertificateInput{
-			LoadBalancerName: &t.id, LoadBalancerPort: int32(at.Port), SSLCertificateId: &at.Certificate,
+			LoadBalancerName: &t.id, LoadBalancerPort: int32(listener.Port), SSLCertificateId: &listener.Certificate,
 		}); err != nil {
 			return err
 		}
 	}
-	if len(open) > 0 {
-		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{LoadBalancerName: &t.id, Listeners: classicListeners(open)}); err != nil {
+	if len(added) > 0 {
+		if _, err := l.clients.ClassicELB.CreateLoadBalancerListeners(ctx, &classicelb.CreateLoadBalancerListenersInput{LoadBalancerName: &t.id, Listeners: classicListeners(added)}); err != nil {
 			return err
 		}
 	}
 	in := &classicelb.DeleteLoadBalancerListenersInput{LoadBalancerName: &t.id}
-	for _, at := range without(t.have.Listeners, t.want.Listeners) {
-		in.LoadBalancerPorts = append(in.LoadBalancerPorts, int32(at.Port))
+	for _, listener := range withoutPortsOf(t.have.Listeners, t.want.Listeners) {
+		in.LoadBalancerPorts = append(in.LoadBalancerPorts, int32(listener.Port))
 	}
 	if len(in.LoadBalancerPorts) == 0 {
 		return nil
@@ -149,18 +151,17 @@ func (l classicELBs) setListeners(ctx context.Context, t task[topology.ClassicEL
 	return err
 }
 
-// remove takes the groups off first, so that connections drain, and so that no group is left attached to
-// what is gone, which would keep it from launching instances. AWS is asked which groups those are: the plan
-// may be older than the last one of them.
+// remove detaches the load balancer from all groups, waits for connections to drain, and deletes it. A group that is still
+// attached to a deleted load balancer cannot launch instances.
 func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) error {
 	if err := newGroups(l.env).DetachClassic(ctx, t.id); err != nil {
 		return err
 	}
-	left, err := classicHealth(ctx, l.clients.ClassicELB, t.id)
+	registered, err := classicHealth(ctx, l.clients.ClassicELB, t.id)
 	if err != nil {
 		return err
 	}
-	if n := len(left); n > 0 && t.have.DrainingTimeout > 0 {
+	if n := len(registered); n > 0 && t.have.DrainingTimeout > 0 {
 		limit := printable.Duration(time.Duration(t.have.DrainingTimeout) * time.Second)
 		return condition.Wait(condition.Of(condition.ConnectionsDraining, "what", printable.Count(n, "instance")).Suffix(", for at most " + limit))
 	}
@@ -168,9 +169,10 @@ func (l classicELBs) remove(ctx context.Context, t task[topology.ClassicELB]) er
 	return err
 }
 
-// DetachClassic takes a Classic load balancer off all groups of the cluster.
+// DetachClassic detaches a Classic load balancer from all groups of the cluster. It lists the groups in AWS, because a group may
+// be newer than the plan.
 func (g Groups) DetachClassic(ctx context.Context, name string) error {
-	groups, err := groupsOf(ctx, g.api, g.cluster)
+	groups, err := listClusterGroups(ctx, g.api, g.cluster)
 	if err != nil {
 		return err
 	}

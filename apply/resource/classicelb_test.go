@@ -98,7 +98,7 @@ func TestRemovingAClassicELBDrainsItsGroupsFirst(t *testing.T) {
 	w.create(t, anInternetGateway(), elb, template, instances)
 	w.advance(5 * time.Minute)
 
-	row := rowsFor(w.env)[elb.Ref().Kind]
+	row := kindHandlers(w.env)[elb.Ref().Kind]
 	wait, waits := errors.AsType[*condition.WaitError](row.remove(t.Context(), elb, w.ids))
 	if !waits || wait.Reason.String() != "connections are being drained from 1 instance, for at most 5 min" {
 		t.Errorf("got %v", wait)

@@ -12,21 +12,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Config is what a [Client] works with.
+// Config holds the dependencies and inputs of a [Client].
 type Config struct {
 	Clients awsapi.Clients
 	Cluster string
-	// Commit goes into the client tokens that make creating calls idempotent.
+	// Commit is the Git commit being applied. It is part of the client tokens that make create calls idempotent.
 	Commit string
 	Now    func() time.Time
-	// Keys makes the secrets of the state store that Plan creates. Without it none can be made.
+	// Keys generates the state store secrets that Plan creates. If it is nil, creating a new secret fails.
 	Keys Keys
 	Plan diff.Plan
-	// Bindings are the IDs that were observed.
+	// Bindings are the AWS IDs of the observed resources.
 	Bindings topology.Bindings
-	// Created are the recent creations that AWS does not show yet. SaveCreated merges changes into the stored log, and is
-	// not called concurrently. Without it no creation is remembered.
-	Created     creation.Log
+	// Created lists the recent creations that AWS does not show yet.
+	Created creation.Log
+	// SaveCreated merges changes into the stored creation log. It is not called concurrently. If it is nil, creations are not
+	// persisted.
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 }
 
@@ -40,21 +41,20 @@ type Client struct {
 	Takeovers Takeovers
 
 	env
-	rows        map[topology.Kind]row
+	handlers    map[topology.Kind]kindHandler
 	plan        diff.Plan
 	created     creation.Log
 	saveCreated func(ctx context.Context, changes creation.Log) error
-	creations   creations
+	creations   creationTracker
 
 	mu  sync.Mutex
 	ids topology.Bindings
 }
 
-// New makes no call.
+// New returns a Client. It makes no AWS calls.
 func New(cfg Config) *Client {
-	e := env{clients: cfg.Clients, cluster: cfg.Cluster, commit: cfg.Commit, now: cfg.Now, keys: &keyring{keys: cfg.Keys}}
-	e.keys.expect(cfg.Plan)
-	c := &Client{env: e, rows: rowsFor(e), plan: cfg.Plan, created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
+	e := env{clients: cfg.Clients, cluster: cfg.Cluster, commit: cfg.Commit, now: cfg.Now, secrets: newSecretGenerator(cfg.Keys, cfg.Plan)}
+	c := &Client{env: e, handlers: kindHandlers(e), plan: cfg.Plan, created: cfg.Created, saveCreated: cfg.SaveCreated, ids: cfg.Bindings.Clone()}
 	c.creations.saving = make(chan struct{}, 1)
 	c.Groups = newGroups(e)
 	c.Instances = Instances{e.clients.EC2, c.IDs}
@@ -65,7 +65,7 @@ func New(cfg Config) *Client {
 	return c
 }
 
-// Reader reads the control plane.
+// Reader returns a read-only view of the control plane's AWS resources.
 func (c *Client) Reader() Reader { return Reader{c.Groups, c.Instances, c.clients.EC2, c.Balancers} }
 
 // IDs returns a copy of the IDs that were observed or have been created since.
@@ -75,19 +75,22 @@ func (c *Client) IDs() topology.Bindings {
 	return c.ids.Clone()
 }
 
-func (c *Client) learn(learned topology.Bindings, err error) error {
+// recordIDs adds the IDs that a create or update returned to the known ones, even if it failed, and returns err unchanged.
+func (c *Client) recordIDs(newIDs topology.Bindings, err error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.Copy(c.ids, learned)
+	maps.Copy(c.ids, newIDs)
 	return err
 }
 
-// Update writes the fields of a change. It does not pin a group; see [BootFiles.Pin].
+// Update applies the changed fields to an existing resource. It does not pin a group to a new launch template version; see
+// [BootFiles.Pin].
 func (c *Client) Update(ctx context.Context, change diff.Change) error {
-	return c.learn(c.rows[change.Ref.Kind].update(ctx, change, c.IDs()))
+	return c.recordIDs(c.handlers[change.Ref.Kind].update(ctx, change, c.IDs()))
 }
 
-// Delete returns nil if the resource is gone already. It fails for groups, etcd volumes and secrets.
+// Delete deletes a resource, and returns nil if it is already gone. It always fails for Auto Scaling groups, etcd volumes and
+// secrets.
 func (c *Client) Delete(ctx context.Context, have topology.Resource) error {
-	return c.rows[have.Ref().Kind].remove(ctx, have, c.IDs())
+	return c.handlers[have.Ref().Kind].remove(ctx, have, c.IDs())
 }

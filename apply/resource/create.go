@@ -15,130 +15,143 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Create creates a resource, and before a group its boot files. It waits if an earlier reconcile has created it and AWS does not show it yet. A resource with a unique name is
-// requested again in any case: AWS refuses a second one, and a user may have deleted the first.
+// Create creates a resource. For an Auto Scaling group it writes the boot files first.
+//
+// It returns a wait error if an earlier reconcile created the resource and AWS does not show it yet. A resource with a unique
+// name is requested again in that case: AWS rejects a duplicate, and a user may have deleted the original.
 func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	if err := c.BootFiles.writeForNewGroup(ctx, want); err != nil {
 		return err
 	}
 	ref := want.Ref()
-	row := c.rows[ref.Kind]
+	kind := c.handlers[ref.Kind]
 	if !creation.Logged(ref.Kind) {
-		return c.learn(row.create(ctx, want, c.IDs()))
+		return c.recordIDs(kind.create(ctx, want, c.IDs()))
 	}
-	earlier, logged := c.created[ref]
-	// The client token of a launch template would only return the same id again.
-	if logged && creation.Repeatable(ref.Kind) || earlier.ID != "" && ref.Kind == topology.KindLaunchTemplate {
-		return &condition.WaitError{Reason: NotShownUntil(ref, earlier), Idle: true}
+	previous, logged := c.created[ref]
+	couldDuplicate := logged && creation.Repeatable(ref.Kind)
+	// Requesting a launch template again is pointless: its client token would only return the same ID.
+	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
+	if couldDuplicate || templateCreated {
+		return &condition.WaitError{Reason: NotShownUntil(ref, previous), Idle: true}
 	}
-	entry := earlier.Renew("", c.now())
-	if err := c.logStart(ctx, ref, entry); err != nil {
+	entry := previous.Renew("", c.now())
+	if err := c.logBeforeCreate(ctx, ref, entry); err != nil {
 		return err
 	}
-	learned, err := row.create(ctx, want, c.IDs())
-	switch id := learned[ref]; {
-	case earlier.ID != "": // a retry does not extend the wait
+	newIDs, err := kind.create(ctx, want, c.IDs())
+	switch id := newIDs[ref]; {
+	case previous.ID != "": // keep the previous entry, so that a retry does not extend the wait
 	case id != "":
 		c.creations.set(ref, entry.Renew(id, c.now()))
 	case awsapi.LostAnswer(err):
 		c.creations.set(ref, entry)
 	default:
-		c.creations.set(ref, earlier)
+		c.creations.set(ref, previous)
 	}
 	if logged && awsapi.AlreadyExists(err) {
-		err = &condition.WaitError{Reason: NotShownUntil(ref, earlier), Idle: true}
+		err = &condition.WaitError{Reason: NotShownUntil(ref, previous), Idle: true}
 	}
-	return c.learn(learned, err)
+	return c.recordIDs(newIDs, err)
 }
 
-// NotShownUntil is the reason to wait for a logged creation.
+// NotShownUntil returns the reason to wait for a logged creation that AWS does not show yet. It lasts until the entry expires.
 func NotShownUntil(ref topology.Ref, e creation.Entry) condition.Condition {
 	return NotShown(cmp.Or(e.ID, ref.String())).Lasting(e.Started, e.Expires)
 }
 
-// creations are the changes that one reconcile makes to the cluster's [creation.Log].
-type creations struct {
-	// saving serializes the writes, so that the steps of a plan do not conflict with each other. It has room for one value.
+// creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].
+type creationTracker struct {
+	// saving is a semaphore of capacity one. It serializes the writes, so that concurrent steps do not conflict.
 	saving chan struct{}
 
 	mu sync.Mutex
-	// unsaved is nil until the reconcile starts to create something.
+	// unsaved holds the entries that are not in the state store yet. It is nil until the reconcile starts its first creation.
 	unsaved creation.Log
-	// announced are logged in advance, and have not had their turn.
-	announced map[topology.Ref]bool
+	// preLogged holds the resources that were logged in advance and have not been requested yet.
+	preLogged map[topology.Ref]bool
 }
 
-func (l *creations) set(ref topology.Ref, e creation.Entry) {
+func (l *creationTracker) set(ref topology.Ref, e creation.Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unsaved[ref] = e
-	delete(l.announced, ref)
+	delete(l.preLogged, ref)
 }
 
-// logStart saves a creation before its request is sent, so that the next process knows of it if this one dies. Resources
-// with unique names are all logged by the first write: an entry does not keep them from being requested.
-func (c *Client) logStart(ctx context.Context, ref topology.Ref, e creation.Entry) error {
-	l := &c.creations
-	l.mu.Lock()
-	first := l.unsaved == nil
-	if first {
-		l.unsaved = creation.Log{}
-		l.announced = map[topology.Ref]bool{}
+// logBeforeCreate saves a log entry before the create request is sent, so that the next process knows of the request if this one
+// dies. A failed write is an error only if a second request could create a duplicate.
+//
+// The first call also logs all planned resources with unique names, in the same write. That is safe, because an entry does not
+// prevent them from being requested.
+func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, e creation.Entry) error {
+	tracker := &c.creations
+	tracker.mu.Lock()
+	isFirstCreation := tracker.unsaved == nil
+	if isFirstCreation {
+		tracker.unsaved = creation.Log{}
+		tracker.preLogged = map[topology.Ref]bool{}
 		for _, change := range c.plan.Changes {
-			if earlier := c.created[change.Ref]; change.Effect == diff.Create && earlier.ID == "" && creation.Logged(change.Ref.Kind) && !creation.Repeatable(change.Ref.Kind) {
-				l.unsaved[change.Ref] = earlier.Renew("", c.now())
-				l.announced[change.Ref] = true
+			previous := c.created[change.Ref]
+			hasUniqueName := creation.Logged(change.Ref.Kind) && !creation.Repeatable(change.Ref.Kind)
+			if change.Effect == diff.Create && previous.ID == "" && hasUniqueName {
+				tracker.unsaved[change.Ref] = previous.Renew("", c.now())
+				tracker.preLogged[change.Ref] = true
 			}
 		}
 	}
-	l.mu.Unlock()
+	tracker.mu.Unlock()
 	if creation.Repeatable(ref.Kind) {
-		l.set(ref, e)
-	} else if !first {
+		tracker.set(ref, e)
+	} else if !isFirstCreation {
 		return nil
 	}
 	if err := c.saveCreations(ctx); err != nil && creation.Repeatable(ref.Kind) {
-		l.set(ref, creation.Entry{})
+		tracker.set(ref, creation.Entry{})
 		return fmt.Errorf("not created, because that could not be recorded in the state store first: %w", err)
 	}
 	return nil
 }
 
-// saveCreations returns nil once the state store has every change that was made before the call.
+// saveCreations writes the unsaved entries to the state store. If it returns nil, every change made before the call is stored.
 func (c *Client) saveCreations(ctx context.Context) error {
-	l := &c.creations
-	l.saving <- struct{}{}
-	defer func() { <-l.saving }()
-	l.mu.Lock()
-	changes := maps.Clone(l.unsaved)
-	l.mu.Unlock()
+	tracker := &c.creations
+	tracker.saving <- struct{}{}
+	defer func() { <-tracker.saving }()
+	tracker.mu.Lock()
+	changes := maps.Clone(tracker.unsaved)
+	tracker.mu.Unlock()
 	if len(changes) == 0 || c.saveCreated == nil {
 		return nil
 	}
-	// These requests are no part of the step that happens to send them.
+	// Use a separate collector, so that these requests are not attributed to the step that happens to send them.
 	if err := c.saveCreated(awsapi.Collect(ctx, new(awsapi.Requests)), changes); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	maps.DeleteFunc(l.unsaved, func(ref topology.Ref, e creation.Entry) bool { saved, was := changes[ref]; return was && saved == e })
+	tracker.mu.Lock()
+	defer tracker.mu.Unlock()
+	maps.DeleteFunc(tracker.unsaved, func(ref topology.Ref, e creation.Entry) bool {
+		saved, ok := changes[ref]
+		return ok && saved == e // keep entries that changed during the write
+	})
 	return nil
 }
 
-// FinishCreations saves the ids, and withdraws what was logged in advance and never requested. It runs after the last step.
+// FinishCreations saves the IDs of the new resources, and withdraws entries that were logged in advance but never requested.
+// Call it after the last step.
 func (c *Client) FinishCreations(ctx context.Context) {
-	for ref := range c.creations.announced {
+	for ref := range c.creations.preLogged {
 		c.creations.set(ref, c.created[ref])
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), saveTimeout)
 	defer cancel()
-	_ = c.saveCreations(ctx) // the entries without ids protect just as well
+	_ = c.saveCreations(ctx) // if this fails, the stored entries without IDs still prevent duplicates
 }
 
-// saveLimit bounds the write of the creation log after the last step, which also happens while the service stops.
-const saveLimit = 10 * time.Second
+// saveTimeout limits the final write of the creation log, which runs even while the service shuts down.
+const saveTimeout = 10 * time.Second
 
-// CreateVolume creates an etcd volume outside a plan. The client token is derived from seed in place of the commit.
+// CreateVolume creates an etcd volume outside a plan. The client token is derived from seed instead of the commit.
 func (c *Client) CreateVolume(ctx context.Context, v topology.Volume, seed string) error {
 	e := c.env
 	e.commit = seed

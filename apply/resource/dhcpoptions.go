@@ -11,18 +11,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) dhcpOptions() row {
+// dhcpOptions returns the handler for DHCP option sets. Only their tags can be updated.
+func (e env) dhcpOptions() kindHandler {
 	api := e.clients.EC2
-	return handled(handler[topology.DHCPOptions]{
+	return newKindHandler(handler[topology.DHCPOptions]{
 		find: func(ctx context.Context, t task[topology.DHCPOptions]) ([]string, error) {
-			out, err := api.DescribeDhcpOptions(ctx, &ec2.DescribeDhcpOptionsInput{Filters: e.ours(t.want)})
+			out, err := api.DescribeDhcpOptions(ctx, &ec2.DescribeDhcpOptionsInput{Filters: e.ownedByNameFilters(t.want)})
 			if err != nil {
 				return nil, err
 			}
 			return awsapi.Texts(out.DhcpOptions, func(d ec2types.DhcpOptions) *string { return d.DhcpOptionsId }), nil
 		},
-		make: func(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
-			return idFrom(ctx, api.CreateDhcpOptions, &ec2.CreateDhcpOptionsInput{
+		create: func(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
+			return callForID(ctx, api.CreateDhcpOptions, &ec2.CreateDhcpOptionsInput{
 				DhcpConfigurations: []ec2types.NewDhcpConfiguration{
 					{Key: aws.String("domain-name"), Values: []string{t.want.DomainName}},
 					{Key: aws.String("domain-name-servers"), Values: t.want.DomainNameServers},
@@ -30,8 +31,8 @@ func (e env) dhcpOptions() row {
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
 			}, func(out *ec2.CreateDhcpOptionsOutput) *string { return out.DhcpOptions.DhcpOptionsId })
 		},
-		tag:    e.tag,
-		remove: calling(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) { in.DhcpOptionsId = &t.id }),
-		inUse:  usedBy("a VPC"),
+		updateTags: e.tagEC2,
+		remove:     sdkCall(api.DeleteDhcpOptions, func(t task[topology.DHCPOptions], in *ec2.DeleteDhcpOptionsInput) { in.DhcpOptionsId = &t.id }),
+		inUse:      usedBy("a VPC"),
 	})
 }

@@ -15,59 +15,63 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// DNS records are bound to what they are called in their zone. Route 53 takes five calls
-// a second from an account; a cluster has a handful of records, and the SDK waits and
-// tries again.
-func (e env) dnsRecords() row {
+// dnsRecords returns the handler for Route 53 records. A record's ID is "<zone ID>/<reference name>".
+//
+// Route 53 allows five calls per second per account. There is no rate limiting here, because a cluster has only a few records
+// and the SDK retries with backoff.
+func (e env) dnsRecords() kindHandler {
 	d := dnsRecords{e}
-	return handled(handler[topology.DNSRecord]{
-		make: func(ctx context.Context, t task[topology.DNSRecord]) (string, error) {
-			return d.change(ctx, t, dnstypes.ChangeActionCreate)
+	return newKindHandler(handler[topology.DNSRecord]{
+		create: func(ctx context.Context, t task[topology.DNSRecord]) (string, error) {
+			return d.writeRecord(ctx, t, dnstypes.ChangeActionCreate)
 		},
-		takeUp: d.takeUp,
-		// The name is led to another place in one step: there is no moment without an answer.
-		fields: []field[topology.DNSRecord]{{"*", func(ctx context.Context, t task[topology.DNSRecord]) error {
-			_, err := d.change(ctx, t, dnstypes.ChangeActionUpsert)
+		adopt: d.adopt,
+		// An upsert is atomic, so the name resolves at all times.
+		fields: []fieldUpdater[topology.DNSRecord]{{"*", func(ctx context.Context, t task[topology.DNSRecord]) error {
+			_, err := d.writeRecord(ctx, t, dnstypes.ChangeActionUpsert)
 			return err
-		}, later}},
+		}, onChange}},
 		remove: d.remove, inUse: BusyWith("the record for another client"),
 	})
 }
 
 type dnsRecords struct{ env }
 
-// takeUp never overwrites: a record that is there is taken up only if it is the wanted
-// one, or one for the dns-controller, which decides what is in it.
-func (d dnsRecords) takeUp(ctx context.Context, t task[topology.DNSRecord], conflict error) (string, error) {
-	zone, set, err := d.wanted(ctx, t)
+// adopt accepts an existing record if it has the desired alias target, or if neither it nor the desired record is an alias. In
+// the second case dns-controller manages its values. adopt never overwrites a record.
+func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], conflict error) (string, error) {
+	zone, set, err := d.desiredRecordSet(ctx, t)
 	if err != nil {
 		return "", err
 	}
-	have, err := d.find(ctx, zone, t.want)
+	have, err := d.findRecord(ctx, zone, t.want)
 	switch {
 	case err != nil:
 		return "", err
 	case have == nil:
 		return "", condition.Wait(NotShown("the record"))
-	case have.AliasTarget == nil && t.want.Alias.IsZero(), sameAlias(have.AliasTarget, set.AliasTarget):
+	case have.AliasTarget == nil && t.want.Alias.IsZero(), isSameAlias(have.AliasTarget, set.AliasTarget):
 		return zone + "/" + t.want.Ref().Name, nil
 	}
 	return "", fmt.Errorf("a record %s of type %s already exists and points elsewhere; remove it or choose another name: %w", t.want.Name, t.want.Type, conflict)
 }
 
-func sameAlias(a, b *dnstypes.AliasTarget) bool {
-	return a != nil && b != nil && aws.ToString(a.HostedZoneId) == aws.ToString(b.HostedZoneId) &&
+func isSameAlias(a, b *dnstypes.AliasTarget) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	return aws.ToString(a.HostedZoneId) == aws.ToString(b.HostedZoneId) &&
 		strings.EqualFold(strings.TrimSuffix(aws.ToString(a.DNSName), "."), strings.TrimSuffix(aws.ToString(b.DNSName), "."))
 }
 
-// wanted writes the record as Route 53 takes it, and names its zone.
-func (d dnsRecords) wanted(ctx context.Context, t task[topology.DNSRecord]) (zone string, set dnstypes.ResourceRecordSet, err error) {
+// desiredRecordSet returns the ID of the cluster's hosted zone, and the desired record in Route 53's format.
+func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRecord]) (zone string, set dnstypes.ResourceRecordSet, err error) {
 	set = dnstypes.ResourceRecordSet{Name: &t.want.Name, Type: dnstypes.RRType(t.want.Type)}
 	if zone, err = RequireID(t.ids, topology.HostedZoneRef(d.cluster)); err != nil {
 		return "", set, err
 	}
 	if balancer := t.idOf(t.want.Alias); balancer != nil {
-		set.AliasTarget, err = d.alias(ctx, t.want.Alias.Kind, *balancer)
+		set.AliasTarget, err = d.aliasTarget(ctx, t.want.Alias.Kind, *balancer)
 		return zone, set, WaitIfBusy(err, NotShown("the new load balancer"))
 	}
 	set.TTL = aws.Int64(int64(t.want.TTL))
@@ -77,7 +81,8 @@ func (d dnsRecords) wanted(ctx context.Context, t task[topology.DNSRecord]) (zon
 	return zone, set, nil
 }
 
-func (d dnsRecords) alias(ctx context.Context, kind topology.Kind, id string) (*dnstypes.AliasTarget, error) {
+// aliasTarget returns the DNS name and hosted zone of a Classic or Network Load Balancer.
+func (d dnsRecords) aliasTarget(ctx context.Context, kind topology.Kind, id string) (*dnstypes.AliasTarget, error) {
 	if kind == topology.KindClassicELB {
 		out, err := d.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{id}})
 		if err != nil {
@@ -94,16 +99,16 @@ func (d dnsRecords) alias(ctx context.Context, kind topology.Kind, id string) (*
 	return &dnstypes.AliasTarget{HostedZoneId: balancer.CanonicalHostedZoneId, DNSName: balancer.DNSName}, nil
 }
 
-// change makes the wanted record, or puts it in the place of the one of its name.
-func (d dnsRecords) change(ctx context.Context, t task[topology.DNSRecord], action dnstypes.ChangeAction) (id string, err error) {
-	zone, set, err := d.wanted(ctx, t)
+// writeRecord creates or upserts the desired record, depending on action, and returns its ID.
+func (d dnsRecords) writeRecord(ctx context.Context, t task[topology.DNSRecord], action dnstypes.ChangeAction) (id string, err error) {
+	zone, set, err := d.desiredRecordSet(ctx, t)
 	if err != nil {
 		return "", err
 	}
-	return zone + "/" + t.want.Ref().Name, d.send(ctx, zone, action, set)
+	return zone + "/" + t.want.Ref().Name, d.submitChange(ctx, zone, action, set)
 }
 
-func (d dnsRecords) send(ctx context.Context, zone string, action dnstypes.ChangeAction, set dnstypes.ResourceRecordSet) error {
+func (d dnsRecords) submitChange(ctx context.Context, zone string, action dnstypes.ChangeAction, set dnstypes.ResourceRecordSet) error {
 	_, err := d.clients.Route53.ChangeResourceRecordSets(ctx, &route53.ChangeResourceRecordSetsInput{
 		HostedZoneId: &zone,
 		ChangeBatch: &dnstypes.ChangeBatch{
@@ -114,8 +119,8 @@ func (d dnsRecords) send(ctx context.Context, zone string, action dnstypes.Chang
 	return err
 }
 
-// find is the record as Route 53 has it now; nil if there is none.
-func (d dnsRecords) find(ctx context.Context, zone string, r topology.DNSRecord) (*dnstypes.ResourceRecordSet, error) {
+// findRecord returns the current record set with r's name and type, or nil if there is none.
+func (d dnsRecords) findRecord(ctx context.Context, zone string, r topology.DNSRecord) (*dnstypes.ResourceRecordSet, error) {
 	out, err := d.clients.Route53.ListResourceRecordSets(ctx, &route53.ListResourceRecordSetsInput{
 		HostedZoneId: &zone, StartRecordName: &r.Name, StartRecordType: dnstypes.RRType(r.Type), MaxItems: aws.Int32(1),
 	})
@@ -129,14 +134,14 @@ func (d dnsRecords) find(ctx context.Context, zone string, r topology.DNSRecord)
 	return &found, nil
 }
 
-// remove reads the record again, because Route 53 wants to be told exactly what it is to
-// remove, and the dns-controller may have changed it since the plan was made.
+// remove reads the record again before deleting it. Route 53 requires the exact current values, and dns-controller may have
+// changed them since the plan was made.
 func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) error {
 	zone, err := RequireID(t.ids, topology.HostedZoneRef(d.cluster))
 	if err != nil {
 		return err
 	}
-	found, err := d.find(ctx, zone, t.have)
+	found, err := d.findRecord(ctx, zone, t.have)
 	if err != nil || found == nil {
 		return err
 	}
@@ -144,5 +149,5 @@ func (d dnsRecords) remove(ctx context.Context, t task[topology.DNSRecord]) erro
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the record was changed since the plan was made"))
 	}
 	found.Name = &t.have.Name
-	return d.send(ctx, zone, dnstypes.ChangeActionDelete, *found)
+	return d.submitChange(ctx, zone, dnstypes.ChangeActionDelete, *found)
 }

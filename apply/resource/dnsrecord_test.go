@@ -141,7 +141,7 @@ func TestAStrangersRecordIsNotOverwritten(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	w.wantRecords(t, "api.example.org 192.0.2.1")
-	_, waits := errors.AsType[*condition.WaitError](rowsFor(w.env)[alias.Ref().Kind].remove(t.Context(), alias, w.ids))
+	_, waits := errors.AsType[*condition.WaitError](kindHandlers(w.env)[alias.Ref().Kind].remove(t.Context(), alias, w.ids))
 	if !waits {
 		t.Error("a record that somebody changed was removed")
 	}

@@ -1,5 +1,5 @@
-// Package resource answers: which AWS calls create, update and delete a resource of this kind?
+// Package resource makes the AWS calls that create, update and delete each kind of resource.
 //
-// Start with [Client]. Each kind has a file of its name and a row in kinds.go; [handler] is the contract of these files.
-// The package decides nothing about when a change may happen, and removes no node: apply/node does.
+// Start with [Client]. Each kind has a file named after it and an entry in kinds.go. [handler] documents the contract that these
+// files implement. The package does not decide when a change may happen, and it never removes a node; apply/node does that.
 package resource

@@ -10,35 +10,36 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) egressOnlyGateways() row {
+// egressOnlyGateways returns the handler for egress-only internet gateways.
+func (e env) egressOnlyGateways() kindHandler {
 	api := e.clients.EC2
-	lifeOf := func(ctx context.Context, id string) (life, error) {
+	checkLiveness := func(ctx context.Context, id string) (liveness, error) {
 		out, err := api.DescribeEgressOnlyInternetGateways(ctx, &ec2.DescribeEgressOnlyInternetGatewaysInput{EgressOnlyInternetGatewayIds: []string{id}})
 		if err != nil || len(out.EgressOnlyInternetGateways) == 0 {
-			return unseen, err
+			return resourceNotVisible, err
 		}
-		return alive, nil
+		return resourceLive, nil
 	}
-	return handled(handler[topology.EgressOnlyGateway]{
-		// The gateway is made attached: AWS has no unattached ones.
-		make: func(ctx context.Context, t task[topology.EgressOnlyGateway]) (string, error) {
+	return newKindHandler(handler[topology.EgressOnlyGateway]{
+		// AWS attaches the gateway to the VPC as part of creating it.
+		create: func(ctx context.Context, t task[topology.EgressOnlyGateway]) (string, error) {
 			if id := t.idOf(t.want.Ref()); id != nil {
 				return *id, nil
 			}
 			in := &ec2.CreateEgressOnlyInternetGatewayInput{
 				VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeEgressOnlyInternetGateway, t.want.Tags),
 			}
-			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
+			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return idFrom(ctx, api.CreateEgressOnlyInternetGateway, in, func(out *ec2.CreateEgressOnlyInternetGatewayOutput) *string {
+				return callForID(ctx, api.CreateEgressOnlyInternetGateway, in, func(out *ec2.CreateEgressOnlyInternetGatewayOutput) *string {
 					return out.EgressOnlyInternetGateway.EgressOnlyInternetGatewayId
 				})
-			}, lifeOf)
+			}, checkLiveness)
 		},
-		tag: e.tag,
-		remove: calling(api.DeleteEgressOnlyInternetGateway, func(t task[topology.EgressOnlyGateway], in *ec2.DeleteEgressOnlyInternetGatewayInput) {
+		updateTags: e.tagEC2,
+		remove: sdkCall(api.DeleteEgressOnlyInternetGateway, func(t task[topology.EgressOnlyGateway], in *ec2.DeleteEgressOnlyInternetGatewayInput) {
 			in.EgressOnlyInternetGatewayId = &t.id
 		}),
-		late: vpcNew, inUse: usedBy("something"),
+		notReady: vpcNotPropagated, inUse: usedBy("something"),
 	})
 }

@@ -10,23 +10,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) elasticIPs() row {
+// elasticIPs returns the handler for Elastic IPs. An address's ID is its allocation ID.
+func (e env) elasticIPs() kindHandler {
 	api := e.clients.EC2
-	return handled(handler[topology.ElasticIP]{
-		find: func(ctx context.Context, t task[topology.ElasticIP]) ([]string, error) { // every address costs money
-			out, err := api.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: e.ours(t.want)})
+	return newKindHandler(handler[topology.ElasticIP]{
+		find: func(ctx context.Context, t task[topology.ElasticIP]) ([]string, error) { // a duplicate address would cost money
+			out, err := api.DescribeAddresses(ctx, &ec2.DescribeAddressesInput{Filters: e.ownedByNameFilters(t.want)})
 			if err != nil {
 				return nil, err
 			}
 			return awsapi.Texts(out.Addresses, func(a ec2types.Address) *string { return a.AllocationId }), nil
 		},
-		make: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
-			return idFrom(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
+		create: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
+			return callForID(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
 				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeElasticIp, t.want.Tags),
 			}, func(out *ec2.AllocateAddressOutput) *string { return out.AllocationId })
 		},
-		tag:    e.tag,
-		remove: calling(api.ReleaseAddress, func(t task[topology.ElasticIP], in *ec2.ReleaseAddressInput) { in.AllocationId = &t.id }),
-		inUse:  usedBy("a NAT gateway"),
+		updateTags: e.tagEC2,
+		remove:     sdkCall(api.ReleaseAddress, func(t task[topology.ElasticIP], in *ec2.ReleaseAddressInput) { in.AllocationId = &t.id }),
+		inUse:      usedBy("a NAT gateway"),
 	})
 }

@@ -20,29 +20,28 @@ type elbTagger interface {
 }
 
 func setELBTags(ctx context.Context, api elbTagger, arn string, tags tagChange) error {
-	return WaitIfBusy(retag(ctx, tags, api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
-		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop}), tagsLate)
+	return WaitIfBusy(applyTagChange(ctx, tags, api.AddTags, &elb.AddTagsInput{ResourceArns: []string{arn}, Tags: elbTags(tags.set)},
+		api.RemoveTags, &elb.RemoveTagsInput{ResourceArns: []string{arn}, TagKeys: tags.drop}), resourceNotPropagated)
 }
 
 func (e env) tagELB(ctx context.Context, arn string, tags tagChange) error {
 	return setELBTags(ctx, e.clients.ELB, arn, tags)
 }
 
-// takeUpELB returns the ARN of what was in the way of a creating call, if its tags
-// say that it is ours.
-func (e env) takeUpELB(ctx context.Context, ref topology.Ref, arn *string, conflict error) (string, error) {
-	owner, err := elbTag(ctx, e.clients.ELB, aws.ToString(arn), topology.OwnershipTag(e.cluster))
+// adoptELB returns arn if the cluster owns that load balancer or target group. Otherwise it reports the name conflict.
+func (e env) adoptELB(ctx context.Context, ref topology.Ref, arn *string, conflict error) (string, error) {
+	owner, err := getELBTag(ctx, e.clients.ELB, aws.ToString(arn), topology.OwnershipTag(e.cluster))
 	if owner != string(topology.Owned) {
 		return "", cmp.Or(err, foreignNameError(ref, conflict))
 	}
 	return aws.ToString(arn), nil
 }
 
-// elbTag reads the value of one tag; empty if there is none.
-func elbTag(ctx context.Context, api elbTagger, arn, key string) (string, error) {
+// getELBTag returns the value of one tag of a load balancer or target group, or "" if the tag is not set.
+func getELBTag(ctx context.Context, api elbTagger, arn, key string) (string, error) {
 	out, err := api.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: []string{arn}})
 	if err != nil {
-		return "", WaitIfBusy(err, tagsLate)
+		return "", WaitIfBusy(err, resourceNotPropagated)
 	}
 	for _, d := range out.TagDescriptions {
 		for _, tag := range d.Tags {

@@ -14,42 +14,42 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Event rules are bound to their ARNs.
-func (e env) eventRules() row {
+// eventRules returns the handler for EventBridge rules. A rule's ID is its ARN.
+func (e env) eventRules() kindHandler {
 	r := eventRules{e}
-	return handled(handler[topology.EventRule]{
-		// It checks first, because PutRule would take over a stranger's rule.
-		make: func(ctx context.Context, t task[topology.EventRule]) (string, error) {
-			if err := r.free(ctx, t.want); err != nil {
+	return newKindHandler(handler[topology.EventRule]{
+		// PutRule would overwrite a rule that the cluster does not own, so check the name first.
+		create: func(ctx context.Context, t task[topology.EventRule]) (string, error) {
+			if err := r.checkNameAvailable(ctx, t.want); err != nil {
 				return "", err
 			}
-			return r.put(ctx, t.want, t.want.Tags)
+			return r.putRule(ctx, t.want, t.want.Tags)
 		},
-		tag: func(ctx context.Context, arn string, tags tagChange) error {
+		updateTags: func(ctx context.Context, arn string, tags tagChange) error {
 			_, err := r.clients.EventBridge.TagResource(ctx, &eventbridge.TagResourceInput{ResourceARN: &arn, Tags: eventTags(tags.set)})
 			return err
 		},
-		fields: []field[topology.EventRule]{
+		fields: []fieldUpdater[topology.EventRule]{
 			{"pattern enabled", func(ctx context.Context, t task[topology.EventRule]) error {
-				_, err := r.put(ctx, t.want, nil)
+				_, err := r.putRule(ctx, t.want, nil)
 				return err
-			}, later},
-			{"target", r.aim, always},
+			}, onChange},
+			{"target", r.putTarget, onCreateAndChange},
 		},
-		remove: r.remove,
-		late:   NotShown("the new rule"), inUse: ruleBusy,
+		remove:   r.remove,
+		notReady: NotShown("the new rule"), inUse: ruleBusy,
 	})
 }
 
 type eventRules struct{ env }
 
-// ruleTarget is the id that kops gives to the one target of a rule.
-const ruleTarget = "1"
+// ruleTargetID is the ID that kops gives to a rule's only target.
+const ruleTargetID = "1"
 
 var ruleBusy = BusyWith("the rule")
 
-// free checks that no foreign rule has the name.
-func (r eventRules) free(ctx context.Context, want topology.EventRule) error {
+// checkNameAvailable returns an error if a rule with the desired name exists without the cluster's ownership tag.
+func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventRule) error {
 	rule, err := r.clients.EventBridge.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
 	if awsapi.NotFound(err) {
 		return nil
@@ -61,48 +61,48 @@ func (r eventRules) free(ctx context.Context, want topology.EventRule) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(tags.Tags, func(t ebtypes.Tag) bool { return owns(r.cluster, t.Key, t.Value) }) {
+	if !slices.ContainsFunc(tags.Tags, func(t ebtypes.Tag) bool { return isOwnershipTag(r.cluster, t.Key, t.Value) }) {
 		return foreignNameError(want.Ref(), errors.New("EventBridge has a rule of that name"))
 	}
 	return nil
 }
 
-// put writes the rule; AWS takes the tags for a new one only.
-func (r eventRules) put(ctx context.Context, want topology.EventRule, tags topology.Tags) (arn string, err error) {
+// putRule creates or overwrites the rule, and returns its ARN. AWS applies the tags only to a new rule.
+func (r eventRules) putRule(ctx context.Context, want topology.EventRule, tags topology.Tags) (arn string, err error) {
 	state := ebtypes.RuleStateEnabled
 	if !want.Enabled {
 		state = ebtypes.RuleStateDisabled
 	}
 	in := &eventbridge.PutRuleInput{Name: &want.Name, EventPattern: &want.Pattern, State: state, Tags: eventTags(tags)}
-	arn, err = idFrom(ctx, r.clients.EventBridge.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
+	arn, err = callForID(ctx, r.clients.EventBridge.PutRule, in, func(out *eventbridge.PutRuleOutput) *string { return out.RuleArn })
 	return arn, WaitIfBusy(err, ruleBusy)
 }
 
-// aim sets the rule's target. AWS takes the call and says in its answer what failed.
-func (r eventRules) aim(ctx context.Context, t task[topology.EventRule]) error {
+// putTarget sets the rule's target. PutTargets reports failures in its response rather than as an error.
+func (r eventRules) putTarget(ctx context.Context, t task[topology.EventRule]) error {
 	out, err := r.clients.EventBridge.PutTargets(ctx, &eventbridge.PutTargetsInput{
-		Rule: &t.want.Name, Targets: []ebtypes.Target{{Id: aws.String(ruleTarget), Arn: t.idOf(t.want.Target)}},
+		Rule: &t.want.Name, Targets: []ebtypes.Target{{Id: aws.String(ruleTargetID), Arn: t.idOf(t.want.Target)}},
 	})
 	if err == nil && len(out.FailedEntries) > 0 {
-		err = refusedTarget(out.FailedEntries[0].ErrorCode, out.FailedEntries[0].ErrorMessage)
+		err = targetRefusedError(out.FailedEntries[0].ErrorCode, out.FailedEntries[0].ErrorMessage)
 	}
 	return err
 }
 
-func refusedTarget(code, message *string) error {
+func targetRefusedError(code, message *string) error {
 	return fmt.Errorf("EventBridge refused the target: %s: %s", aws.ToString(code), aws.ToString(message))
 }
 
-// remove takes all targets away first, or AWS refuses.
+// remove removes the rule's targets and then deletes it. AWS refuses to delete a rule that has targets.
 func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) error {
 	out, err := r.clients.EventBridge.ListTargetsByRule(ctx, &eventbridge.ListTargetsByRuleInput{Rule: &t.have.Name})
 	if err != nil {
 		return err
 	}
 	if targets := awsapi.Texts(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
-		gone, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
-		if err == nil && len(gone.FailedEntries) > 0 {
-			err = refusedTarget(gone.FailedEntries[0].ErrorCode, gone.FailedEntries[0].ErrorMessage)
+		removal, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
+		if err == nil && len(removal.FailedEntries) > 0 {
+			err = targetRefusedError(removal.FailedEntries[0].ErrorCode, removal.FailedEntries[0].ErrorMessage)
 		}
 		if err != nil {
 			return err

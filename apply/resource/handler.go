@@ -17,65 +17,68 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A handler makes, changes and removes the resources of one kind. Every verb
+// A handler creates, updates and deletes the resources of one kind. Each of its functions must:
 //
-//   - is idempotent: done twice, or cut off anywhere and done again, it ends in the
-//     same world. What is already so is left alone.
-//   - returns at once. It never waits for AWS to settle; where AWS must settle
-//     first it returns a [condition.WaitError], and the next reconcile tries again.
-//   - sets tags in the creating call, and gives a token derived from cluster, commit
-//     and reference to every creating call that takes one.
-//   - touches nothing but the resource it was given.
+//   - Be idempotent. Running it twice, or again after an interruption at any point, gives the same result. It does not touch
+//     what is already correct.
+//   - Return promptly, and never poll. If AWS needs time, it returns a [condition.WaitError], and the next reconcile retries.
+//   - Set tags in the create call. If that call accepts a client token, send one derived from the cluster, commit and reference.
+//   - Change only the resource that it was given.
 //
-// Only make and remove have to be there.
+// Only create and remove are required.
 type handler[T topology.Resource] struct {
-	// find lists what the cluster has under the wanted name already. It is for creating calls that take no token,
-	// and would gladly make a second one.
+	// find returns the IDs of existing resources that the cluster owns under the desired name. It runs before create, and is for
+	// APIs that accept no client token and would create a duplicate.
 	find func(context.Context, task[T]) (ids []string, err error)
-	// make returns the id also if it is made and something has to be waited for.
-	make func(context.Context, task[T]) (id string, err error)
-	// takeUp is asked when AWS has something of that name. It returns the id if that is the cluster's own.
-	takeUp func(ctx context.Context, t task[T], conflict error) (id string, err error)
-	// fresh is what a new resource is like where the creating call does not say it.
-	fresh T
-	// tag sets tags, and takes those away that are too many.
-	tag func(ctx context.Context, id string, tags tagChange) error
-	// fields are set in this order.
-	fields []field[T]
-	// remove may meet that the resource is gone.
+	// create creates the resource. If it was created but is not ready yet, create returns both the ID and a wait error.
+	create func(context.Context, task[T]) (id string, err error)
+	// adopt is called when create fails because the resource already exists. It returns the ID if the cluster owns that
+	// resource.
+	adopt func(ctx context.Context, t task[T], conflict error) (id string, err error)
+	// defaults holds the values that AWS gives to the fields which the create call does not set.
+	defaults T
+	// updateTags sets and removes tags. In an update it runs before the field updaters.
+	updateTags func(ctx context.Context, id string, tags tagChange) error
+	// fields are the updaters for everything else. They run in this order.
+	fields []fieldUpdater[T]
+	// remove deletes the resource. A "not found" error from it counts as success.
 	remove func(context.Context, task[T]) error
-	// late is waited for while AWS does not know everywhere yet what a call needs, and inUse is what keeps a resource
-	// that is to be removed.
-	late, inUse condition.Condition
+	// notReady is the reason to wait if AWS answers a create or update with "busy" or "not found", typically because a
+	// dependency has not propagated yet. If it is zero, those errors are returned unchanged.
+	notReady condition.Condition
+	// inUse is the reason to wait if AWS refuses a deletion because the resource is busy or still in use.
+	inUse condition.Condition
 }
 
-// A field is one or several fields of a resource that are set together.
-type field[T topology.Resource] struct {
-	// paths are those of the diff file of the kind, without what is in brackets. A star stands for all but the tags.
+// A fieldUpdater sets one or more fields of a resource together.
+type fieldUpdater[T topology.Resource] struct {
+	// paths is a space-separated list of field paths as package diff reports them, without any "[key]" suffix. "*" matches every
+	// field except tags.
 	paths string
 	set   func(context.Context, task[T]) error
-	when  when
+	when  updateTrigger
 }
 
-// when is true for what the creating call cannot set, so that it is set after that, too.
-type when bool
+// An updateTrigger says when a [fieldUpdater] runs.
+type updateTrigger bool
 
 const (
-	later  when = false // only when it changes
-	always when = true
+	onChange          updateTrigger = false // the create call sets the field
+	onCreateAndChange updateTrigger = true  // the create call cannot set the field, so the updater also runs after it
 )
 
-// A task is what one verb is about.
+// A task holds the inputs of one create, update or delete.
 type task[T topology.Resource] struct {
 	id string
-	// have is [handler.fresh] for a resource that was just made.
+	// have is the observed state, or [handler.defaults] during a create. want is the desired state.
 	have, want T
 	change     diff.Change
-	// ids are the task's own. What else is learned is written into them.
+	// ids maps references to AWS IDs. A create or update gets its own copy, and adds any new IDs to it.
 	ids topology.Bindings
 }
 
-// idOf is the id of something that the resource needs, all of which is known before a verb begins; nil for no reference.
+// idOf returns the AWS ID for ref, or nil if ref is zero or unknown. The IDs of all dependencies are known before a create or
+// update starts.
 func (t task[T]) idOf(ref topology.Ref) *string {
 	id, _ := t.ids.ID(ref)
 	return awsapi.Present(id)
@@ -83,8 +86,8 @@ func (t task[T]) idOf(ref topology.Ref) *string {
 
 func (t task[T]) idsOf(refs []topology.Ref) []string { return awsapi.Texts(refs, t.idOf) }
 
-// calling makes a verb of one call of the SDK, of whose answer nothing is needed.
-func calling[T topology.Resource, In, Out, Option any](call func(context.Context, *In, ...func(*Option)) (*Out, error), fill func(task[T], *In)) func(context.Context, task[T]) error {
+// sdkCall returns a handler function that makes one SDK call and discards the response. fill populates the request.
+func sdkCall[T topology.Resource, In, Out, Option any](call func(context.Context, *In, ...func(*Option)) (*Out, error), fill func(task[T], *In)) func(context.Context, task[T]) error {
 	return func(ctx context.Context, t task[T]) error {
 		in := new(In)
 		fill(t, in)
@@ -93,8 +96,8 @@ func calling[T topology.Resource, In, Out, Option any](call func(context.Context
 	}
 }
 
-// idFrom makes one call of the SDK, of whose answer only an id is needed.
-func idFrom[In, Out, Option any](ctx context.Context, call func(context.Context, *In, ...func(*Option)) (*Out, error), in *In, id func(*Out) *string) (string, error) {
+// callForID makes one SDK call, and returns the string that id extracts from the response.
+func callForID[In, Out, Option any](ctx context.Context, call func(context.Context, *In, ...func(*Option)) (*Out, error), in *In, id func(*Out) *string) (string, error) {
 	out, err := call(ctx, in)
 	if err != nil {
 		return "", err
@@ -102,30 +105,37 @@ func idFrom[In, Out, Option any](ctx context.Context, call func(context.Context,
 	return aws.ToString(id(out)), nil
 }
 
-func handled[T topology.Resource](h handler[T]) row { return row{h.create, h.update, h.delete} }
+// newKindHandler hides the type parameter of h, so that the handlers of all kinds fit in one map.
+func newKindHandler[T topology.Resource](h handler[T]) kindHandler {
+	return kindHandler{h.runCreate, h.runUpdate, h.runDelete}
+}
 
-func (h handler[T]) create(ctx context.Context, want topology.Resource, known topology.Bindings) (topology.Bindings, error) {
-	t := task[T]{have: h.fresh, ids: known.Clone()}
+// runCreate creates or adopts the resource, and then sets the fields that the create call cannot set. It returns the new IDs
+// even if it fails partway.
+func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known topology.Bindings) (topology.Bindings, error) {
+	t := task[T]{have: h.defaults, ids: known.Clone()}
 	var err error
-	if t.want, err = as[T](want); err == nil {
-		err = allKnown(known, topology.Needs(want))
-	}
-	if err != nil {
+	if t.want, err = asKind[T](want); err != nil {
 		return nil, err
 	}
-	if t.id, err = h.bring(ctx, t); t.id != "" {
+	if err := requireIDs(known, topology.Needs(want)); err != nil {
+		return nil, err
+	}
+	t.id, err = h.findOrCreate(ctx, t)
+	if t.id != "" {
 		t.ids[want.Ref()] = t.id
 	}
 	for _, f := range h.fields {
-		if err == nil && f.when == always {
+		if err == nil && f.when == onCreateAndChange {
 			err = f.set(ctx, t)
 		}
 	}
-	return t.learned(known), h.waitIfLate(err)
+	return t.changedIDs(known), h.waitIfNotReady(err)
 }
 
-// bring takes up what an earlier call has made whose answer was lost, or makes the resource.
-func (h handler[T]) bring(ctx context.Context, t task[T]) (string, error) {
+// findOrCreate returns the ID of the resource. It reuses one that already exists, for example because the response to an earlier
+// request was lost, and otherwise creates it.
+func (h handler[T]) findOrCreate(ctx context.Context, t task[T]) (string, error) {
 	if h.find != nil {
 		switch found, err := h.find(ctx, t); {
 		case err != nil:
@@ -136,74 +146,82 @@ func (h handler[T]) bring(ctx context.Context, t task[T]) (string, error) {
 			return "", fmt.Errorf("AWS has %d of %s with the cluster's tags (%s); remove all but one", len(found), t.want.Ref(), strings.Join(found, ", "))
 		}
 	}
-	id, err := h.make(ctx, t)
-	if err != nil && h.takeUp != nil && awsapi.AlreadyExists(err) {
-		return h.takeUp(ctx, t, err)
+	id, err := h.create(ctx, t)
+	if err != nil && h.adopt != nil && awsapi.AlreadyExists(err) {
+		return h.adopt(ctx, t, err)
 	}
-	if wait, waits := errors.AsType[*condition.WaitError](err); err != nil && (!waits || wait.Refused) && !creation.Repeatable(t.want.Ref().Kind) {
-		return "", err // a name is no proof that the resource exists
+	wait, isWait := errors.AsType[*condition.WaitError](err)
+	notCreated := err != nil && (!isWait || wait.Refused)
+	if notCreated && !creation.Repeatable(t.want.Ref().Kind) {
+		return "", err // the ID may be just the desired name, which does not prove that the resource exists
 	}
 	return id, err
 }
 
-func (h handler[T]) update(ctx context.Context, change diff.Change, known topology.Bindings) (topology.Bindings, error) {
+// runUpdate updates the tags, and then runs the updaters of the changed fields until one fails. It returns any new IDs.
+func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known topology.Bindings) (topology.Bindings, error) {
 	t := task[T]{change: change, ids: known.Clone()}
 	var err error
-	if t.have, err = as[T](change.Have); err == nil {
-		t.want, err = as[T](change.Want)
+	if t.have, err = asKind[T](change.Have); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = allKnown(known, append(topology.Needs(change.Want), change.Want.Ref()))
+	if t.want, err = asKind[T](change.Want); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	if err := requireIDs(known, append(topology.Needs(change.Want), change.Want.Ref())); err != nil {
 		return nil, err
 	}
 	t.id = aws.ToString(t.idOf(change.Want.Ref()))
-	if tags := tagChangeOf(change); h.tag != nil && len(tags.set)+len(tags.drop) > 0 {
-		err = WaitIfBusy(h.tag(ctx, t.id, tags), tagsLate)
+	if tags := tagChangeOf(change); h.updateTags != nil && len(tags.set)+len(tags.drop) > 0 {
+		err = WaitIfBusy(h.updateTags(ctx, t.id, tags), resourceNotPropagated)
 	}
 	for _, f := range h.fields {
-		if err == nil && f.touchedBy(change) {
+		if err == nil && f.isChangedIn(change) {
 			err = f.set(ctx, t)
 		}
 	}
-	return t.learned(known), h.waitIfLate(err)
+	return t.changedIDs(known), h.waitIfNotReady(err)
 }
 
-func (h handler[T]) delete(ctx context.Context, have topology.Resource, known topology.Bindings) error {
+// runDelete deletes the resource. It returns nil if the resource is already gone, and a wait error if it is still in use.
+func (h handler[T]) runDelete(ctx context.Context, have topology.Resource, known topology.Bindings) error {
 	t := task[T]{ids: known}
 	var err error
-	if t.have, err = as[T](have); err == nil {
-		t.id, err = RequireID(known, have.Ref())
+	if t.have, err = asKind[T](have); err != nil {
+		return err
 	}
-	if err != nil {
+	if t.id, err = RequireID(known, have.Ref()); err != nil {
 		return err
 	}
 	return IgnoreNotFound(h.remove(ctx, t), h.inUse)
 }
 
-func (h handler[T]) waitIfLate(err error) error {
-	if h.late.Code == "" {
+// waitIfNotReady turns a "busy" or "not found" error into a wait error, if the handler has a notReady reason.
+func (h handler[T]) waitIfNotReady(err error) error {
+	if h.notReady.Code == "" {
 		return err
 	}
-	return WaitIfBusy(err, h.late)
+	return WaitIfBusy(err, h.notReady)
 }
 
-func (f field[T]) touchedBy(c diff.Change) bool {
+// isChangedIn reports whether the change affects one of the updater's fields.
+func (f fieldUpdater[T]) isChangedIn(c diff.Change) bool {
 	return slices.ContainsFunc(c.Fields, func(changed diff.FieldChange) bool {
 		path, _, _ := strings.Cut(changed.Path, "[")
-		return slices.ContainsFunc(strings.Fields(f.paths), func(own string) bool { return own == path || own == "*" && path != "tags" })
+		return slices.ContainsFunc(strings.Fields(f.paths), func(pattern string) bool {
+			return pattern == path || (pattern == "*" && path != "tags")
+		})
 	})
 }
 
-// learned are the ids that are new.
-func (t task[T]) learned(known topology.Bindings) topology.Bindings {
+// changedIDs returns the task's IDs that are missing from known or differ from it. It removes the others from t.ids.
+func (t task[T]) changedIDs(known topology.Bindings) topology.Bindings {
 	maps.DeleteFunc(t.ids, func(ref topology.Ref, id string) bool { return known[ref] == id })
 	return t.ids
 }
 
-// as is the one place where an untyped resource meets the type of its row.
-func as[T topology.Resource](r topology.Resource) (T, error) {
+// asKind converts a resource to the concrete type of its handler.
+func asKind[T topology.Resource](r topology.Resource) (T, error) {
 	typed, ok := r.(T)
 	if !ok {
 		return typed, fmt.Errorf("the handler of %T was given %T", typed, r)

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// CheckImage returns a condition if the AMI of a version of the group's template is deregistered. If AWS does not answer,
-// it returns none: a repair must not depend on one more call.
+// CheckImage returns an ImageDeregistered condition if the AMI in the given version of the group's launch template no longer
+// exists. It returns the zero condition if an AWS call fails, so that this extra check never blocks a repair.
 func (c *Client) CheckImage(ctx context.Context, group topology.AutoScalingGroup, version string) condition.Condition {
 	api := c.clients.EC2
 	ami, err := c.Instances.ImageOf(ctx, group.LaunchTemplate, version)

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Instances reads what repairs need to know of instances, and detaches volumes from dead ones.
+// Instances reads the EC2 state that repairs depend on, and detaches volumes from dead instances.
 type Instances struct {
 	ec2 instanceAPI
 	ids func() topology.Bindings
@@ -33,7 +33,8 @@ type instanceAPI interface {
 	DetachVolume(context.Context, *ec2.DetachVolumeInput, ...func(*ec2.Options)) (*ec2.DetachVolumeOutput, error)
 }
 
-// StateOf is EC2's state of an instance, or [repair.NotShown], and when it was told to end, if EC2 says.
+// StateOf returns the EC2 state of an instance, or [repair.NotShown] if EC2 does not list it. ended is when the instance was
+// told to stop or terminate, or zero if EC2 does not say.
 func (m Instances) StateOf(ctx context.Context, instance string) (state string, ended time.Time, err error) {
 	out, err := m.ec2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instance)}})
 	if err != nil {
@@ -42,23 +43,23 @@ func (m Instances) StateOf(ctx context.Context, instance string) (state string, 
 	for _, r := range out.Reservations {
 		for _, i := range r.Instances {
 			if i.State != nil {
-				return string(i.State.Name), transition(aws.ToString(i.StateTransitionReason)), nil
+				return string(i.State.Name), parseTransitionTime(aws.ToString(i.StateTransitionReason)), nil
 			}
 		}
 	}
 	return repair.NotShown, time.Time{}, nil
 }
 
-// transition reads the time in EC2's words, as in "User initiated (2026-11-21 03:20:00 GMT)"; zero if
-// there is none.
-func transition(reason string) time.Time {
+// parseTransitionTime extracts the time from a state transition reason such as "User initiated (2026-11-21 03:20:00 GMT)". It
+// returns the zero time if there is none.
+func parseTransitionTime(reason string) time.Time {
 	_, text, _ := strings.Cut(reason, "(")
 	text, _, _ = strings.Cut(text, ")")
 	at, _ := time.Parse("2006-01-02 15:04:05 MST", text)
 	return at
 }
 
-// ZoneDown reports that AWS calls the zone anything but available.
+// ZoneDown reports whether AWS lists the availability zone in a state other than available.
 func (m Instances) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	out, err := m.ec2.DescribeAvailabilityZones(ctx, &ec2.DescribeAvailabilityZonesInput{ZoneNames: []string{zone}})
 	if err != nil {
@@ -69,21 +70,22 @@ func (m Instances) ZoneDown(ctx context.Context, zone string) (bool, error) {
 	}), nil
 }
 
-// launchesRead is how many activities of a group are read: more than an hour of failures.
-const launchesRead = 50
+// maxActivities is how many scaling activities of a group are read. It covers more than an hour of failed launches.
+const maxActivities = 50
 
-// LastLaunch reads the newest attempts of a group to make instances.
+// LastLaunch summarizes a group's recent launch attempts: when the last one that did not fail started, and, if later ones
+// failed, since when and with which message.
 func (g Groups) LastLaunch(ctx context.Context, group string) (repair.Launch, error) {
 	out, err := g.api.DescribeScalingActivities(ctx, &autoscaling.DescribeScalingActivitiesInput{
-		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(launchesRead),
+		AutoScalingGroupName: aws.String(group), MaxRecords: aws.Int32(maxActivities),
 	})
 	if err != nil {
 		return repair.Launch{}, err
 	}
 	var last repair.Launch
-	for i, a := range out.Activities { // the newest first
-		if i == launchesRead-1 {
-			last.Succeeded = aws.ToTime(a.StartTime) // any launch that was not read may have
+	for i, a := range out.Activities { // newest first
+		if i == maxActivities-1 {
+			last.Succeeded = aws.ToTime(a.StartTime) // the list is cut off here, so assume that an older launch succeeded
 		}
 		if !strings.HasPrefix(aws.ToString(a.Description), "Launching") {
 			continue
@@ -98,27 +100,28 @@ func (g Groups) LastLaunch(ctx context.Context, group string) (repair.Launch, er
 	return last, nil
 }
 
-// Detach takes a volume from a dead instance. Whether that is dead is asked again right before, for what
-// runs may write; and the call names the instance, so that it fails if another one has the volume by now.
-func (m Instances) Detach(ctx context.Context, a repair.Advice, now time.Time) error {
-	state, _, err := m.StateOf(ctx, a.Instance)
+// Detach detaches a volume from a dead instance. It checks the instance's state again first, because a running instance may
+// still write to the volume. The request names the instance, so it fails if the volume has moved to another one.
+func (m Instances) Detach(ctx context.Context, advice repair.Advice, now time.Time) error {
+	state, _, err := m.StateOf(ctx, advice.Instance)
 	if err != nil {
 		return err
 	}
-	holder := repair.Volume{HolderState: state, Attached: a.Attached}
-	if force := a.Verb == repair.ForceDetach; !holder.MayLose(force, now) {
+	volume := repair.Volume{HolderState: state, Attached: advice.Attached}
+	force := advice.Verb == repair.ForceDetach
+	if !volume.MayLose(force, now) {
 		return &condition.WaitError{Reason: condition.Of(condition.VolumeKept, "state", state), Idle: true}
 	}
 	_, err = m.ec2.DetachVolume(ctx, &ec2.DetachVolumeInput{
-		VolumeId: aws.String(a.Volume), InstanceId: aws.String(a.Instance), Force: aws.Bool(a.Verb == repair.ForceDetach),
+		VolumeId: aws.String(advice.Volume), InstanceId: aws.String(advice.Instance), Force: aws.Bool(force),
 	})
 	return WaitIfBusy(err, BusyWith("the volume"))
 }
 
-// ImageOf is the AMI of a template version; empty if that is not known.
+// ImageOf returns the AMI ID of a launch template version, or "" if the template or its AMI is unknown.
 func (m Instances) ImageOf(ctx context.Context, template topology.Ref, version string) (string, error) {
-	id, made := m.ids().ID(template)
-	if !made {
+	id, exists := m.ids().ID(template)
+	if !exists {
 		return "", nil
 	}
 	out, err := m.ec2.DescribeLaunchTemplateVersions(ctx, &ec2.DescribeLaunchTemplateVersionsInput{
@@ -135,39 +138,39 @@ func (m Instances) ImageOf(ctx context.Context, template topology.Ref, version s
 	return "", nil
 }
 
-// Group is a group as it is now.
+// Group returns the current state of the named group. It returns a wait error if AWS does not show the group.
 func (g Groups) Group(ctx context.Context, name string) (controlplane.Group, error) {
 	live, err := g.Live(ctx, topology.AutoScalingGroup{Name: name})
 	return GroupOf(live), err
 }
 
-// Mark writes one tag on a group; its instances do not get it.
+// Mark stores a repair mark as a tag on a group. The tag is not propagated to instances.
 func (g Groups) Mark(ctx context.Context, group, key string, value repair.Mark) error {
 	return g.SetMark(ctx, group, key, value.String())
 }
 
-// SetMark is [Groups.Mark] for a value of any form.
+// SetMark sets one tag on a group. The tag is not propagated to instances.
 func (g Groups) SetMark(ctx context.Context, group, key, value string) error {
-	return g.tag(ctx, group, tagChange{set: topology.Tags{key: value}}, false)
+	return g.updateTags(ctx, group, tagChange{set: topology.Tags{key: value}}, false)
 }
 
-// Unmark takes marks away.
+// Unmark removes tags from a group.
 func (g Groups) Unmark(ctx context.Context, group string, keys []string) error {
-	return g.tag(ctx, group, tagChange{drop: keys}, false)
+	return g.updateTags(ctx, group, tagChange{drop: keys}, false)
 }
 
-// TagInstance writes one tag on an instance.
+// TagInstance sets one tag on an instance.
 func (g Groups) TagInstance(ctx context.Context, instance, key, value string) error {
-	return setTags(ctx, g.ec2, instance, tagChange{set: topology.Tags{key: value}})
+	return setEC2Tags(ctx, g.ec2, instance, tagChange{set: topology.Tags{key: value}})
 }
 
-// UntagInstance takes one away.
+// UntagInstance removes one tag from an instance.
 func (g Groups) UntagInstance(ctx context.Context, instance, key string) error {
-	return setTags(ctx, g.ec2, instance, tagChange{drop: []string{key}})
+	return setEC2Tags(ctx, g.ec2, instance, tagChange{drop: []string{key}})
 }
 
-// ListAPIServers finds control-plane and API server instances by their tags, so that detached ones count, too. It fills
-// in only ID, Role and State.
+// ListAPIServers lists the control-plane and API server instances that are not terminated. It searches by tag, so it also finds
+// instances that are detached from their group. Only ID, Role and State are filled in.
 func (c *Client) ListAPIServers(ctx context.Context) (found []topology.Instance, err error) {
 	instances, err := awsapi.Instances(ctx, c.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, c.cluster),

@@ -13,47 +13,49 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var profileNew = NotKnown("the new profile or its role")
+var profileNotPropagated = NotShown("the new profile or its role")
 
-func (e env) instanceProfiles() row {
+// instanceProfiles returns the handler for IAM instance profiles. A profile's ID is its name.
+func (e env) instanceProfiles() kindHandler {
 	p := instanceProfiles{e}
-	return handled(handler[topology.InstanceProfile]{
-		make: func(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
+	return newKindHandler(handler[topology.InstanceProfile]{
+		create: func(ctx context.Context, t task[topology.InstanceProfile]) (string, error) {
 			_, err := p.clients.IAM.CreateInstanceProfile(ctx, &iam.CreateInstanceProfileInput{InstanceProfileName: &t.want.Name, Tags: iamTags(t.want.Tags)})
 			if err != nil {
 				return "", err
 			}
 			return t.want.Name, p.setRole(ctx, t.want, nil, aws.ToString(t.idOf(t.want.Role)))
 		},
-		// A profile of ours gets the role if it lacks it.
-		takeUp: func(ctx context.Context, t task[topology.InstanceProfile], conflict error) (string, error) {
+		// An existing profile that the cluster owns may still lack its role.
+		adopt: func(ctx context.Context, t task[topology.InstanceProfile], conflict error) (string, error) {
 			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
 			if err != nil {
 				return "", err
 			}
-			if !ownsIAM(p.cluster, out.InstanceProfile.Tags) {
+			if !hasIAMOwnershipTag(p.cluster, out.InstanceProfile.Tags) {
 				return "", foreignNameError(t.want.Ref(), conflict)
 			}
 			return t.want.Name, p.changeRole(ctx, t)
 		},
-		tag:    p.tag,
-		fields: []field[topology.InstanceProfile]{{"role", p.changeRole, later}},
+		updateTags: p.updateTags,
+		fields:     []fieldUpdater[topology.InstanceProfile]{{"role", p.changeRole, onChange}},
 		remove: func(ctx context.Context, t task[topology.InstanceProfile]) error {
 			out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.have.Name})
 			if err == nil {
-				err = p.takeOut(ctx, t.have, out.InstanceProfile.Roles)
+				err = p.removeRoles(ctx, t.have, out.InstanceProfile.Roles)
 			}
 			if err == nil {
 				_, err = p.clients.IAM.DeleteInstanceProfile(ctx, &iam.DeleteInstanceProfileInput{InstanceProfileName: &t.have.Name})
 			}
 			return err
 		},
-		late: profileNew, inUse: usedBy("a role"),
+		notReady: profileNotPropagated, inUse: usedBy("a role"),
 	})
 }
 
 type instanceProfiles struct{ env }
 
+// changeRole reads the profile's current role, and replaces it if it is not the desired one.
 func (p instanceProfiles) changeRole(ctx context.Context, t task[topology.InstanceProfile]) error {
 	out, err := p.clients.IAM.GetInstanceProfile(ctx, &iam.GetInstanceProfileInput{InstanceProfileName: &t.want.Name})
 	if err != nil {
@@ -62,23 +64,23 @@ func (p instanceProfiles) changeRole(ctx context.Context, t task[topology.Instan
 	return p.setRole(ctx, t.want, out.InstanceProfile.Roles, aws.ToString(t.idOf(t.want.Role)))
 }
 
-// setRole leaves the profile with the wanted role alone; AWS lets it hold one.
-func (p instanceProfiles) setRole(ctx context.Context, want topology.InstanceProfile, holds []iamtypes.Role, role string) error {
-	if slices.ContainsFunc(holds, func(attached iamtypes.Role) bool { return aws.ToString(attached.RoleName) == role }) {
+// setRole makes role the profile's only role. It removes any other role first, because AWS allows only one.
+func (p instanceProfiles) setRole(ctx context.Context, want topology.InstanceProfile, current []iamtypes.Role, role string) error {
+	if slices.ContainsFunc(current, func(attached iamtypes.Role) bool { return aws.ToString(attached.RoleName) == role }) {
 		return nil
 	}
-	if err := p.takeOut(ctx, want, holds); err != nil {
+	if err := p.removeRoles(ctx, want, current); err != nil {
 		return err
 	}
 	_, err := p.clients.IAM.AddRoleToInstanceProfile(ctx, &iam.AddRoleToInstanceProfileInput{InstanceProfileName: &want.Name, RoleName: &role})
 	if awsapi.Code(err) == "LimitExceeded" {
-		// The answer to an earlier try was lost, or another caller was faster.
+		// An earlier request succeeded but its response was lost, or another client added a role first.
 		return condition.Wait(condition.Of(condition.LeftToNext, "why", "the instance profile already has a role"))
 	}
-	return WaitIfBusy(err, profileNew)
+	return WaitIfBusy(err, profileNotPropagated)
 }
 
-func (p instanceProfiles) takeOut(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {
+func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {
 	for _, role := range roles {
 		_, err := p.clients.IAM.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &profile.Name, RoleName: role.RoleName})
 		if err != nil && !awsapi.NotFound(err) {
@@ -88,7 +90,7 @@ func (p instanceProfiles) takeOut(ctx context.Context, profile topology.Instance
 	return nil
 }
 
-func (p instanceProfiles) tag(ctx context.Context, profile string, tags tagChange) error {
-	return retag(ctx, tags, p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
+func (p instanceProfiles) updateTags(ctx context.Context, profile string, tags tagChange) error {
+	return applyTagChange(ctx, tags, p.clients.IAM.TagInstanceProfile, &iam.TagInstanceProfileInput{InstanceProfileName: &profile, Tags: iamTags(tags.set)},
 		p.clients.IAM.UntagInstanceProfile, &iam.UntagInstanceProfileInput{InstanceProfileName: &profile, TagKeys: tags.drop})
 }

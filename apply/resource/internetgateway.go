@@ -10,32 +10,33 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) internetGateways() row {
+// internetGateways returns the handler for internet gateways.
+func (e env) internetGateways() kindHandler {
 	g := internetGateways{e.clients.EC2}
-	return handled(handler[topology.InternetGateway]{
+	return newKindHandler(handler[topology.InternetGateway]{
 		find: func(ctx context.Context, t task[topology.InternetGateway]) ([]string, error) {
-			out, err := g.api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{Filters: e.ours(t.want)})
+			out, err := g.api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{Filters: e.ownedByNameFilters(t.want)})
 			if err != nil {
 				return nil, err
 			}
 			return awsapi.Texts(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
 		},
-		make: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
-			return idFrom(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
+		create: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
+			return callForID(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeInternetGateway, t.want.Tags),
 			}, func(out *ec2.CreateInternetGatewayOutput) *string { return out.InternetGateway.InternetGatewayId })
 		},
-		tag:    e.tag,
-		fields: []field[topology.InternetGateway]{{"vpc", g.attach, always}},
-		remove: g.remove,
-		late:   NotKnown("the new gateway or its VPC"), inUse: usedBy("a VPC"),
+		updateTags: e.tagEC2,
+		fields:     []fieldUpdater[topology.InternetGateway]{{"vpc", g.attach, onCreateAndChange}},
+		remove:     g.remove,
+		notReady:   NotShown("the new gateway or its VPC"), inUse: usedBy("a VPC"),
 	})
 }
 
 type internetGateways struct{ api *ec2.Client }
 
-// attach is done when AWS says that it was: a gateway has at most one VPC, and that
-// ours hangs elsewhere is for the next plan to see.
+// attach attaches the gateway to its VPC, and treats "already attached" as success. If the gateway is attached to a different
+// VPC, the next plan shows that.
 func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGateway]) error {
 	_, err := g.api.AttachInternetGateway(ctx, &ec2.AttachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: t.idOf(t.want.VPC)})
 	if err != nil && awsapi.AlreadyExists(err) {
@@ -44,8 +45,8 @@ func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGa
 	return err
 }
 
-// remove detaches the gateway from whatever it is attached to now, which may be less
-// than was seen when the plan was made.
+// remove detaches the gateway and deletes it. It reads the attachments again, because they may have changed since the plan was
+// made.
 func (g internetGateways) remove(ctx context.Context, t task[topology.InternetGateway]) error {
 	out, err := g.api.DescribeInternetGateways(ctx, &ec2.DescribeInternetGatewaysInput{InternetGatewayIds: []string{t.id}})
 	if err != nil {

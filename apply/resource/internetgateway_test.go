@@ -57,7 +57,7 @@ func TestLostAnswerNeverMakesASecondInternetGateway(t *testing.T) {
 
 func (w *world) internetGateways(t *testing.T) []ec2types.InternetGateway {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeInternetGateways(t.Context(), &ec2.DescribeInternetGatewaysInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeInternetGateways(t.Context(), &ec2.DescribeInternetGatewaysInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Key pairs are bound to their names, which is what templates and calls take.
-func (e env) keyPairs() row {
+// keyPairs returns the handler for EC2 key pairs. A key pair is identified by its name, which is what launch templates and most
+// API calls accept.
+func (e env) keyPairs() kindHandler {
 	k := keyPairs{e}
-	return handled(handler[topology.KeyPair]{
-		make: func(ctx context.Context, t task[topology.KeyPair]) (string, error) {
+	return newKindHandler(handler[topology.KeyPair]{
+		create: func(ctx context.Context, t task[topology.KeyPair]) (string, error) {
 			if t.want.PublicKey == "" {
 				return "", fmt.Errorf("there is no public key for %s", t.want.Ref())
 			}
@@ -26,39 +27,41 @@ func (e env) keyPairs() row {
 			})
 			return t.want.Name, err
 		},
-		takeUp: func(ctx context.Context, t task[topology.KeyPair], conflict error) (string, error) {
-			id, err := k.find(ctx, t.want.Name)
-			if err == nil && id == "" {
-				err = foreignNameError(t.want.Ref(), conflict)
+		adopt: func(ctx context.Context, t task[topology.KeyPair], conflict error) (string, error) {
+			id, err := k.findID(ctx, t.want.Name)
+			if err != nil {
+				return "", err
 			}
-			return t.want.Name, err
+			if id == "" {
+				return "", foreignNameError(t.want.Ref(), conflict)
+			}
+			return t.want.Name, nil
 		},
-		tag:    k.tag,
-		remove: calling(e.clients.EC2.DeleteKeyPair, func(t task[topology.KeyPair], in *ec2.DeleteKeyPairInput) { in.KeyName = &t.have.Name }),
-		inUse:  usedBy("something"),
+		updateTags: k.updateTags,
+		remove:     sdkCall(e.clients.EC2.DeleteKeyPair, func(t task[topology.KeyPair], in *ec2.DeleteKeyPairInput) { in.KeyName = &t.have.Name }),
+		inUse:      usedBy("something"),
 	})
 }
 
 type keyPairs struct{ env }
 
-// find is the id of our pair of that name; empty if there is none.
-func (k keyPairs) find(ctx context.Context, name string) (string, error) {
-	out, err := k.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: append(carrying(k.cluster), awsapi.Filter("key-name", name))})
+// findID returns the EC2 ID of the named key pair, or "" if the cluster owns no such key pair.
+func (k keyPairs) findID(ctx context.Context, name string) (string, error) {
+	out, err := k.clients.EC2.DescribeKeyPairs(ctx, &ec2.DescribeKeyPairsInput{Filters: append(ownedFilters(k.cluster), awsapi.Filter("key-name", name))})
 	if err != nil || len(out.KeyPairs) == 0 {
 		return "", err
 	}
 	return aws.ToString(out.KeyPairs[0].KeyPairId), nil
 }
 
-// tag finds the pair's id first: tagging is the one call for which a key pair's
-// name does not do.
-func (k keyPairs) tag(ctx context.Context, name string, tags tagChange) error {
-	id, err := k.find(ctx, name)
+// updateTags resolves the name to an EC2 ID first, because the tagging API does not accept a key pair's name.
+func (k keyPairs) updateTags(ctx context.Context, name string, tags tagChange) error {
+	id, err := k.findID(ctx, name)
 	if err == nil && id == "" {
 		err = condition.Wait(NotShown("the key pair"))
 	}
 	if err != nil {
 		return err
 	}
-	return k.env.tag(ctx, id, tags)
+	return k.env.tagEC2(ctx, id, tags)
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// env is what the handlers of all kinds work with.
+// env holds the dependencies that the handlers of all kinds share.
 type env struct {
 	clients awsapi.Clients
 	cluster string
-	// commit goes into the client tokens; see token.go.
+	// commit is part of the client tokens; see token.go.
 	commit string
 	now    func() time.Time
-	// keys makes what is in the secrets of the state store.
-	keys *keyring
+	// secrets generates the content of new state store secrets.
+	secrets *secretGenerator
 }
 
-// rowsFor says for every kind who makes, changes and removes its resources.
-func rowsFor(e env) map[topology.Kind]row {
+// kindHandlers returns the handler for each kind of resource.
+func kindHandlers(e env) map[topology.Kind]kindHandler {
 	store := newStateStore(e.clients.S3)
-	return map[topology.Kind]row{
+	return map[topology.Kind]kindHandler{
 		topology.KindDHCPOptions:       e.dhcpOptions(),
 		topology.KindVPC:               e.vpcs(),
 		topology.KindVPCCIDR:           e.vpcCIDRs(),
@@ -59,9 +59,9 @@ func rowsFor(e env) map[topology.Kind]row {
 	}
 }
 
-// A row is a kind's line of [rowsFor]: its [handler] without the type.
-type row struct {
-	create func(ctx context.Context, want topology.Resource, ids topology.Bindings) (learned topology.Bindings, err error)
-	update func(ctx context.Context, change diff.Change, ids topology.Bindings) (learned topology.Bindings, err error)
+// A kindHandler is a [handler] without its type parameter. create and update return the IDs that are new or have changed.
+type kindHandler struct {
+	create func(ctx context.Context, want topology.Resource, ids topology.Bindings) (newIDs topology.Bindings, err error)
+	update func(ctx context.Context, change diff.Change, ids topology.Bindings) (newIDs topology.Bindings, err error)
 	remove func(ctx context.Context, have topology.Resource, ids topology.Bindings) error
 }

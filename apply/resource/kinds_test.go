@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryKindHasARow(t *testing.T) {
-	rows := rowsFor(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
+	rows := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
 		row, ok := rows[kind]
 		if !ok || row.create == nil || row.update == nil || row.remove == nil {
@@ -23,7 +23,7 @@ func TestEveryKindHasARow(t *testing.T) {
 }
 
 func TestRowRefusesTheResourceOfAnotherKind(t *testing.T) {
-	rows := rowsFor(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
+	rows := kindHandlers(env{clients: awsapi.Clients{EC2: ec2.New(ec2.Options{})}})
 	for _, kind := range topology.Kinds() {
 		var other topology.Resource = aVPC()
 		if kind == topology.KindVPC {

@@ -14,64 +14,66 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) launchTemplates() row {
+// launchTemplates returns the handler for launch templates. Every change creates a new version.
+func (e env) launchTemplates() kindHandler {
 	l := launchTemplates{e}
-	return handled(handler[topology.LaunchTemplate]{
-		make: l.make, takeUp: l.takeUp,
-		// The template's own tags come first: they would not be noticed after the version whose content is compared.
-		tag:    e.tag,
-		fields: []field[topology.LaunchTemplate]{{"* tags", l.change, later}},
-		remove: calling(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) { in.LaunchTemplateId = &t.id }),
-		inUse:  usedBy("a group"),
+	return newKindHandler(handler[topology.LaunchTemplate]{
+		create: l.create, adopt: l.adopt,
+		// The template's own tags are updated first. Plans compare the content of the latest version, so once that exists, a
+		// missed tag update would go unnoticed.
+		updateTags: e.tagEC2,
+		fields:     []fieldUpdater[topology.LaunchTemplate]{{"* tags", l.updateContent, onChange}},
+		remove:     sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) { in.LaunchTemplateId = &t.id }),
+		inUse:      usedBy("a group"),
 	})
 }
 
 type launchTemplates struct{ env }
 
-// versionOf is the reference under which the newest version of a template is bound.
-func versionOf(template topology.Ref) topology.Ref {
+// latestVersionRef returns the key in [topology.Bindings] that holds the latest version number of a launch template.
+func latestVersionRef(template topology.Ref) topology.Ref {
 	return topology.Ref{Kind: topology.KindTemplateVersion, Name: template.Name}
 }
 
-// make makes the template with its first version.
-func (l launchTemplates) make(ctx context.Context, t task[topology.LaunchTemplate]) (string, error) {
-	data, err := l.data(t)
+// create creates the template with its first version, and records that version's number in t.ids.
+func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTemplate]) (string, error) {
+	data, err := l.templateData(t)
 	if err != nil {
 		return "", err
 	}
 	in := &ec2.CreateLaunchTemplateInput{
-		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, VersionDescription: descriptionOf(t.want),
+		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, VersionDescription: versionDescription(t.want),
 		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
 	}
-	return l.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
+	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
 		out, err := l.clients.EC2.CreateLaunchTemplate(ctx, in)
 		if err != nil {
 			return "", err
 		}
-		t.ids[versionOf(t.want.Ref())] = number(out.LaunchTemplate.LatestVersionNumber)
+		t.ids[latestVersionRef(t.want.Ref())] = formatVersion(out.LaunchTemplate.LatestVersionNumber)
 		return aws.ToString(out.LaunchTemplate.LaunchTemplateId), nil
-	}, func(ctx context.Context, id string) (life, error) {
+	}, func(ctx context.Context, id string) (liveness, error) {
 		out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
 		if err != nil || len(out.LaunchTemplates) == 0 {
-			return unseen, err
+			return resourceNotVisible, err
 		}
-		return alive, nil
+		return resourceLive, nil
 	})
 }
 
-func descriptionOf(t topology.LaunchTemplate) *string {
+func versionDescription(t topology.LaunchTemplate) *string {
 	if t.EtcdSetup == "" {
 		return nil
 	}
 	return aws.String(topology.EtcdSetupPrefix + t.EtcdSetup)
 }
 
-// takeUp accepts nothing that is there already, not even what is ours: a group would be pinned to content that no plan has
-// compared.
-func (l launchTemplates) takeUp(ctx context.Context, t task[topology.LaunchTemplate], conflict error) (string, error) {
+// adopt never accepts an existing template, because a group would be pinned to content that no plan has compared. If the cluster
+// owns the template, adopt returns a wait error, and the next plan compares it.
+func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTemplate], conflict error) (string, error) {
 	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{
-		Filters: append(carrying(l.cluster), awsapi.Filter("launch-template-name", t.want.Name)),
+		Filters: append(ownedFilters(l.cluster), awsapi.Filter("launch-template-name", t.want.Name)),
 	})
 	if err != nil {
 		return "", err
@@ -82,32 +84,34 @@ func (l launchTemplates) takeUp(ctx context.Context, t task[topology.LaunchTempl
 	return "", condition.Wait(condition.Of(condition.LeftToNext, "why", "the launch template already exists"))
 }
 
-// change makes a new version. Groups that follow the newest or the default
-// version are pinned before there is another one: else whatever instance AWS replaces
-// next, in any zone, would be made from it without the gate having been asked.
-func (l launchTemplates) change(ctx context.Context, t task[topology.LaunchTemplate]) error {
-	newest := versionOf(t.want.Ref())
-	data, err := l.data(t)
+// updateContent creates a new version of the template and makes it the default.
+//
+// Groups that use $Latest or $Default are pinned to a version number first. Otherwise the next instance that AWS replaces, in
+// any zone, would launch from the new version without approval from the quorum gate.
+func (l launchTemplates) updateContent(ctx context.Context, t task[topology.LaunchTemplate]) error {
+	latestRef := latestVersionRef(t.want.Ref())
+	data, err := l.templateData(t)
 	if err != nil {
 		return err
 	}
-	if err := newGroups(l.env).pinFollowers(ctx, t.id, func(word string) (string, error) { return l.meant(ctx, t.id, word, t.ids[newest]) }); err != nil {
+	if err := newGroups(l.env).pinUnpinnedGroups(ctx, t.id, func(alias string) (string, error) { return l.resolveVersionAlias(ctx, t.id, alias, t.ids[latestRef]) }); err != nil {
 		return err
 	}
-	version, err := l.makeVersion(ctx, t, data)
+	version, err := l.createVersion(ctx, t, data)
 	if err != nil {
-		return WaitIfBusy(err, NotKnown("the template"))
+		return WaitIfBusy(err, NotShown("the template"))
 	}
-	t.ids[newest] = version
-	// This is for users and other tools; groups of ours are pinned to numbers.
+	t.ids[latestRef] = version
+	// The default version matters only to users and other tools. Quorate pins its groups to version numbers.
 	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
-	return WaitIfBusy(err, NotKnown("the new version"))
+	return WaitIfBusy(err, NotShown("the new version"))
 }
 
-// meant is the number of the version that a group's word stands for, as the plan saw it.
-func (l launchTemplates) meant(ctx context.Context, id, word, newest string) (string, error) {
-	if word == topology.LatestVersion {
-		return newest, nil
+// resolveVersionAlias returns the version number that $Latest or $Default stands for. An empty alias means $Default. latest is
+// the latest version that the plan saw.
+func (l launchTemplates) resolveVersionAlias(ctx context.Context, id, alias, latest string) (string, error) {
+	if alias == topology.LatestVersion {
+		return latest, nil
 	}
 	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{LaunchTemplateIds: []string{id}})
 	if err != nil {
@@ -116,14 +120,14 @@ func (l launchTemplates) meant(ctx context.Context, id, word, newest string) (st
 	if len(out.LaunchTemplates) != 1 {
 		return "", condition.Wait(NotShown("the template"))
 	}
-	return number(out.LaunchTemplates[0].DefaultVersionNumber), nil
+	return formatVersion(out.LaunchTemplates[0].DefaultVersionNumber), nil
 }
 
-// makeVersion writes the whole content and builds on no older version, in which
-// a user may have put anything.
-func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
-	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data, VersionDescription: descriptionOf(t.want)}
-	token, err := l.tokens().token(t.want.Ref(), in, "after version", t.ids[versionOf(t.want.Ref())])
+// createVersion creates a template version and returns its number. It sends the full content instead of inheriting from an older
+// version, to which a user may have added anything.
+func (l launchTemplates) createVersion(ctx context.Context, t task[topology.LaunchTemplate], data *ec2types.RequestLaunchTemplateData) (string, error) {
+	in := &ec2.CreateLaunchTemplateVersionInput{LaunchTemplateId: &t.id, LaunchTemplateData: data, VersionDescription: versionDescription(t.want)}
+	token, err := l.clientTokens().derive(t.want.Ref(), in, "after version", t.ids[latestVersionRef(t.want.Ref())])
 	if err != nil {
 		return "", err
 	}
@@ -132,14 +136,14 @@ func (l launchTemplates) makeVersion(ctx context.Context, t task[topology.Launch
 	if err != nil {
 		return "", err
 	}
-	return number(out.LaunchTemplateVersion.VersionNumber), nil
+	return formatVersion(out.LaunchTemplateVersion.VersionNumber), nil
 }
 
-func number(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
+func formatVersion(n *int64) string { return strconv.FormatInt(aws.ToInt64(n), 10) }
 
-// imageOf finds the AMI id and the name of the root device that the wanted image
-// stands for. It guesses neither: with the wrong root device, instances boot from a disk of the image's size.
-func imageOf(want topology.LaunchTemplate, ids topology.Bindings, region string) (ami, root string, err error) {
+// resolveImage returns the AMI ID and root device name of the template's image, or an error if either is unknown. It never
+// guesses: with the wrong root device name, instances would boot from a disk that is only as large as the image.
+func resolveImage(want topology.LaunchTemplate, ids topology.Bindings, region string) (ami, root string, err error) {
 	ami, found := ids.ID(topology.Ref{Kind: topology.KindImage, Name: want.Image})
 	root = ids[topology.Ref{Kind: topology.KindRootDevice, Name: want.Image}]
 	if !found || root == "" {

@@ -80,7 +80,7 @@ func TestLostAnswerNeverMakesASecondVersion(t *testing.T) {
 		want.InstanceType = "t3.large"
 		change := w.change(t, want)
 		w.wire.loseNext("CreateLaunchTemplateVersion")
-		if _, err := rowsFor(w.env)[topology.KindLaunchTemplate].update(t.Context(), change, w.ids); err == nil {
+		if _, err := kindHandlers(w.env)[topology.KindLaunchTemplate].update(t.Context(), change, w.ids); err == nil {
 			t.Fatal("the answer was not lost")
 		}
 		w.update(t, want)
@@ -107,25 +107,25 @@ func TestVersionMadeByHandIsFollowedByOneOfOurs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			w.ids[versionOf(want.Ref())] = number(byHand.LaunchTemplateVersion.VersionNumber)
+			w.ids[latestVersionRef(want.Ref())] = formatVersion(byHand.LaunchTemplateVersion.VersionNumber)
 		}
 	})
 }
 
 func TestMissingImageIsReported(t *testing.T) {
 	template := aLaunchTemplate()
-	if _, _, err := imageOf(template, topology.Bindings{}, testRegion); err == nil {
+	if _, _, err := resolveImage(template, topology.Bindings{}, testRegion); err == nil {
 		t.Error("a template was made without an image")
 	}
 	template.Image = "ami-0123456789abcdef0"
-	if _, root, err := imageOf(template, topology.Bindings{}, testRegion); err == nil {
+	if _, root, err := resolveImage(template, topology.Bindings{}, testRegion); err == nil {
 		t.Errorf("the root device of an image that AWS does not describe was guessed: %s", root)
 	}
 }
 
 func (w *world) templates(t *testing.T) []ec2types.LaunchTemplate {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeLaunchTemplates(t.Context(), &ec2.DescribeLaunchTemplatesInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeLaunchTemplates(t.Context(), &ec2.DescribeLaunchTemplatesInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,10 +140,10 @@ func wantTemplate(t *testing.T, w *world, want topology.LaunchTemplate, version 
 	if len(found) != 1 {
 		t.Fatalf("there are %d templates", len(found))
 	}
-	if newest := number(found[0].LatestVersionNumber); newest != version || w.ids[versionOf(want.Ref())] != version {
-		t.Errorf("the newest version is %s, and known as %s; want %s", newest, w.ids[versionOf(want.Ref())], version)
+	if newest := formatVersion(found[0].LatestVersionNumber); newest != version || w.ids[latestVersionRef(want.Ref())] != version {
+		t.Errorf("the newest version is %s, and known as %s; want %s", newest, w.ids[latestVersionRef(want.Ref())], version)
 	}
-	if got := number(found[0].DefaultVersionNumber); got != version {
+	if got := formatVersion(found[0].DefaultVersionNumber); got != version {
 		t.Errorf("the default version is %s, want %s", got, version)
 	}
 	// moto forgets tags that a template gets later.

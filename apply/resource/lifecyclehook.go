@@ -9,26 +9,31 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Lifecycle hooks carry no tags: whose the group is, his are the hooks with kops's names.
-func (e env) lifecycleHooks() row {
+// lifecycleHooks returns the handler for lifecycle hooks. Hooks have no tags, so a hook belongs to the cluster if its group does
+// and it has one of the names that kops uses.
+func (e env) lifecycleHooks() kindHandler {
 	api := e.clients.AutoScaling
-	return handled(putting(func(ctx context.Context, t task[topology.LifecycleHook]) error { // instances that wait already are not touched
+	// Updating a hook does not affect instances that are already waiting on it.
+	put := func(ctx context.Context, t task[topology.LifecycleHook]) error {
 		_, err := api.PutLifecycleHook(ctx, &autoscaling.PutLifecycleHookInput{
 			AutoScalingGroupName: t.idOf(t.want.Group), LifecycleHookName: &t.want.Name, LifecycleTransition: &t.want.Transition,
 			DefaultResult: &t.want.DefaultResult, HeartbeatTimeout: aws.Int32(int32(t.want.Heartbeat)),
 		})
 		return err
-	}, calling(api.DeleteLifecycleHook, func(t task[topology.LifecycleHook], in *autoscaling.DeleteLifecycleHookInput) { // and lets the instances go that wait for it
+	}
+	// Deleting a hook releases the instances that are waiting on it.
+	remove := sdkCall(api.DeleteLifecycleHook, func(t task[topology.LifecycleHook], in *autoscaling.DeleteLifecycleHookInput) {
 		in.AutoScalingGroupName = &t.have.Group.Name
 		in.LifecycleHookName = &t.have.Name
-	})))
+	})
+	return newKindHandler(groupSubresourceHandler(put, remove))
 }
 
-// putting handles what is put on an Auto Scaling group. It has no AWS id, and is bound to its own reference's name. One
-// call makes it, or makes the one of its name what is wanted.
-func putting[T topology.Resource](put, remove func(context.Context, task[T]) error) handler[T] {
+// groupSubresourceHandler returns a handler for a resource that is part of an Auto Scaling group, such as a lifecycle hook. Such
+// a resource has no AWS ID, so the name in its reference is used. put both creates and updates it.
+func groupSubresourceHandler[T topology.Resource](put, remove func(context.Context, task[T]) error) handler[T] {
 	return handler[T]{
-		make:   func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },
-		fields: []field[T]{{"*", put, later}}, remove: remove, late: groupNew, inUse: GroupBusy,
+		create: func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },
+		fields: []fieldUpdater[T]{{"*", put, onChange}}, remove: remove, notReady: groupNotVisible, inUse: GroupBusy,
 	}
 }

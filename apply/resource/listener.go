@@ -12,30 +12,29 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Listeners are bound to their ARNs. They carry no tags: whose the load balancer is,
-// his are its listeners.
-func (e env) listeners() row {
+// listeners returns the handler for load balancer listeners. A listener's ID is its ARN. Listeners are not tagged: they belong
+// to the owner of their load balancer.
+func (e env) listeners() kindHandler {
 	l := listeners{e.clients.ELB}
-	return handled(handler[topology.Listener]{
-		make: func(ctx context.Context, t task[topology.Listener]) (string, error) {
-			arn, err := idFrom(ctx, l.api.CreateListener, &elb.CreateListenerInput{
+	return newKindHandler(handler[topology.Listener]{
+		create: func(ctx context.Context, t task[topology.Listener]) (string, error) {
+			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
-				DefaultActions: forwardTo(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.Present(t.want.SSLPolicy),
+				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.Present(t.want.SSLPolicy),
 			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
-			return arn, WaitIfBusy(err, NotKnown("the new load balancer or target group"))
+			return arn, WaitIfBusy(err, NotShown("the new load balancer or target group"))
 		},
-		takeUp: l.takeUp,
-		fields: []field[topology.Listener]{{"*", l.modify, later}},
-		remove: calling(l.api.DeleteListener, func(t task[topology.Listener], in *elb.DeleteListenerInput) { in.ListenerArn = &t.id }),
-		late:   loadBalancerBusy, inUse: usedBy("something"),
+		adopt:    l.adopt,
+		fields:   []fieldUpdater[topology.Listener]{{"*", l.modify, onChange}},
+		remove:   sdkCall(l.api.DeleteListener, func(t task[topology.Listener], in *elb.DeleteListenerInput) { in.ListenerArn = &t.id }),
+		notReady: loadBalancerBusy, inUse: usedBy("something"),
 	})
 }
 
 type listeners struct{ api *elb.Client }
 
-// takeUp accepts the listener on the port. If it is made otherwise than wanted, the
-// next plan tells.
-func (l listeners) takeUp(ctx context.Context, t task[topology.Listener], _ error) (string, error) {
+// adopt returns the ARN of the existing listener on the desired port. If its settings differ, the next plan shows that.
+func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error) (string, error) {
 	pages := elb.NewDescribeListenersPaginator(l.api, &elb.DescribeListenersInput{LoadBalancerArn: t.idOf(t.want.LoadBalancer)})
 	all, err := awsapi.All(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
 	if err != nil {
@@ -49,7 +48,7 @@ func (l listeners) takeUp(ctx context.Context, t task[topology.Listener], _ erro
 	return "", condition.Wait(NotShown("the listener"))
 }
 
-func forwardTo(t task[topology.Listener]) []elbtypes.Action {
+func forwardActions(t task[topology.Listener]) []elbtypes.Action {
 	return []elbtypes.Action{{Type: elbtypes.ActionTypeEnumForward, TargetGroupArn: t.idOf(t.want.TargetGroup)}}
 }
 
@@ -60,15 +59,14 @@ func certificatesOf(want topology.Listener) []elbtypes.Certificate {
 	return []elbtypes.Certificate{{CertificateArn: &want.Certificate}}
 }
 
-// modify sends only what differs; going back to TCP, AWS drops certificate and policy
-// by itself.
+// modify sends only the changed settings. When the protocol changes to TCP, AWS removes the certificate and SSL policy itself.
 func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error {
 	in := &elb.ModifyListenerInput{ListenerArn: &t.id}
 	if t.change.Has("protocol") {
 		in.Protocol = elbtypes.ProtocolEnum(t.want.Protocol)
 	}
 	if t.change.Has("targetGroup") {
-		in.DefaultActions = forwardTo(t)
+		in.DefaultActions = forwardActions(t)
 	}
 	if t.change.Has("certificate") {
 		in.Certificates = certificatesOf(t.want)

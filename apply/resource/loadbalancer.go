@@ -13,55 +13,58 @@ import (
 
 var loadBalancerBusy = BusyWith("the load balancer")
 
-// Load balancers are bound to their ARNs. No step waits while AWS provisions one.
-func (e env) loadBalancers() row {
+// loadBalancers returns the handler for Network Load Balancers. The ID is the ARN. Creating one does not wait for AWS to
+// provision it.
+func (e env) loadBalancers() kindHandler {
 	l := loadBalancers{e}
-	return handled(handler[topology.LoadBalancer]{
-		make: l.make,
-		// AWS keeps the name unique in a region.
-		takeUp: func(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
+	return newKindHandler(handler[topology.LoadBalancer]{
+		create: l.create,
+		// Names are unique within a region.
+		adopt: func(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
 			out, err := e.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{t.want.AWSName}})
 			if err != nil {
 				return "", WaitIfBusy(err, NotShown("the load balancer"))
 			}
-			return e.takeUpELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
+			return e.adoptELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
 		},
-		tag: e.tagELB,
-		// Subnets are added before the address type changes, which all of them must support.
-		fields: []field[topology.LoadBalancer]{
-			{"subnets", calling(e.clients.ELB.SetSubnets, func(t task[topology.LoadBalancer], in *elb.SetSubnetsInput) {
-				in.LoadBalancerArn, in.SubnetMappings = &t.id, mappingsOf(t)
-			}), later},
-			{"securityGroups", calling(e.clients.ELB.SetSecurityGroups, func(t task[topology.LoadBalancer], in *elb.SetSecurityGroupsInput) {
-				in.LoadBalancerArn, in.SecurityGroups = &t.id, t.idsOf(t.want.SecurityGroups)
-			}), later},
-			{"addressType", calling(e.clients.ELB.SetIpAddressType, func(t task[topology.LoadBalancer], in *elb.SetIpAddressTypeInput) {
+		updateTags: e.tagELB,
+		// Subnets are set before the address type changes, because all subnets must support the new type.
+		fields: []fieldUpdater[topology.LoadBalancer]{
+			{"subnets", sdkCall(e.clients.ELB.SetSubnets, func(t task[topology.LoadBalancer], in *elb.SetSubnetsInput) {
+				in.LoadBalancerArn = &t.id
+				in.SubnetMappings = subnetMappings(t)
+			}), onChange},
+			{"securityGroups", sdkCall(e.clients.ELB.SetSecurityGroups, func(t task[topology.LoadBalancer], in *elb.SetSecurityGroupsInput) {
+				in.LoadBalancerArn = &t.id
+				in.SecurityGroups = t.idsOf(t.want.SecurityGroups)
+			}), onChange},
+			{"addressType", sdkCall(e.clients.ELB.SetIpAddressType, func(t task[topology.LoadBalancer], in *elb.SetIpAddressTypeInput) {
 				in.LoadBalancerArn = &t.id
 				in.IpAddressType = elbtypes.IpAddressType(t.want.AddressType)
-			}), later},
-			{"crossZone accessLog", l.setAttributes, always},
+			}), onChange},
+			{"crossZone accessLog", l.setAttributes, onCreateAndChange},
 		},
-		remove: calling(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) { in.LoadBalancerArn = &t.id }),
-		late:   loadBalancerBusy, inUse: usedBy("something"),
+		remove:   sdkCall(e.clients.ELB.DeleteLoadBalancer, func(t task[topology.LoadBalancer], in *elb.DeleteLoadBalancerInput) { in.LoadBalancerArn = &t.id }),
+		notReady: loadBalancerBusy, inUse: usedBy("something"),
 	})
 }
 
 type loadBalancers struct{ env }
 
-func (l loadBalancers) make(ctx context.Context, t task[topology.LoadBalancer]) (string, error) {
+func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]) (string, error) {
 	want := t.want
 	scheme := elbtypes.LoadBalancerSchemeEnumInternetFacing
 	if want.Internal {
 		scheme = elbtypes.LoadBalancerSchemeEnumInternal
 	}
-	arn, err := idFrom(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
-		Name: &want.AWSName, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: scheme, SubnetMappings: mappingsOf(t),
+	arn, err := callForID(ctx, l.clients.ELB.CreateLoadBalancer, &elb.CreateLoadBalancerInput{
+		Name: &want.AWSName, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: scheme, SubnetMappings: subnetMappings(t),
 		SecurityGroups: t.idsOf(want.SecurityGroups), IpAddressType: elbtypes.IpAddressType(want.AddressType), Tags: elbTags(want.Tags),
 	}, func(out *elb.CreateLoadBalancerOutput) *string { return out.LoadBalancers[0].LoadBalancerArn })
-	return arn, WaitIfBusy(err, NotKnown("the new subnets or security groups"))
+	return arn, WaitIfBusy(err, NotShown("the new subnets or security groups"))
 }
 
-func mappingsOf(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {
+func subnetMappings(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {
 	var mappings []elbtypes.SubnetMapping
 	for _, m := range t.want.Subnets {
 		mappings = append(mappings, elbtypes.SubnetMapping{SubnetId: t.idOf(m.Subnet), AllocationId: t.idOf(m.Allocation), PrivateIPv4Address: awsapi.Present(m.PrivateIPv4)})
@@ -69,7 +72,7 @@ func mappingsOf(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {
 	return mappings
 }
 
-// setAttributes makes no call when there is nothing to set. A new load balancer has all of them off (AWS's defaults).
+// setAttributes sends the attributes that changed, if any. On a new load balancer they are all off by default.
 func (l loadBalancers) setAttributes(ctx context.Context, t task[topology.LoadBalancer]) error {
 	in := &elb.ModifyLoadBalancerAttributesInput{LoadBalancerArn: &t.id}
 	set := func(key, value string) {

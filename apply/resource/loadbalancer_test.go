@@ -198,7 +198,7 @@ func wantTargetGroup(t *testing.T, w *world, want topology.TargetGroup) {
 		Name: aws.ToString(g.TargetGroupName), VPC: w.refs()[aws.ToString(g.VpcId)], Port: int(aws.ToInt32(g.Port)), Protocol: string(g.Protocol),
 		HealthProtocol: string(g.HealthCheckProtocol), HealthPath: aws.ToString(g.HealthCheckPath), HealthInterval: int(aws.ToInt32(g.HealthCheckIntervalSeconds)),
 		HealthyThreshold: int(aws.ToInt32(g.HealthyThresholdCount)), UnhealthyThreshold: int(aws.ToInt32(g.UnhealthyThresholdCount)),
-		DeregistrationDelay: newDeregistrationDelay,
+		DeregistrationDelay: defaultDeregistrationDelay,
 		Tags:                w.elbTags(t, g.TargetGroupArn), Ownership: want.Ownership,
 	}
 	out, err := w.env.clients.ELB.DescribeTargetGroupAttributes(t.Context(), &elb.DescribeTargetGroupAttributesInput{TargetGroupArn: g.TargetGroupArn})

@@ -12,17 +12,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// launchFrom says what a group makes instances from: the template alone or a policy
-// around it, of which AWS takes exactly one.
-func launchFrom(want topology.AutoScalingGroup, template *asgtypes.LaunchTemplateSpecification) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
+// templateOrMixedPolicy returns either the launch template, or a mixed instances policy that contains it. The other result is
+// nil, because AWS accepts exactly one of the two.
+func templateOrMixedPolicy(want topology.AutoScalingGroup, template *asgtypes.LaunchTemplateSpecification) (*asgtypes.LaunchTemplateSpecification, *asgtypes.MixedInstancesPolicy) {
 	m := want.Mixed
 	if m.IsZero() {
 		return template, nil
 	}
 	policy := &asgtypes.MixedInstancesPolicy{
 		LaunchTemplate: &asgtypes.LaunchTemplate{LaunchTemplateSpecification: template},
-		// All of it is said, because AWS keeps what is not; an empty price takes the old
-		// one away.
+		// Every field is sent, because AWS keeps the old value of an omitted one. An empty SpotMaxPrice removes the price limit.
 		InstancesDistribution: &asgtypes.InstancesDistribution{
 			OnDemandAllocationStrategy: aws.String(m.OnDemandStrategy), OnDemandBaseCapacity: aws.Int32(int32(m.OnDemandBase)),
 			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(m.OnDemandPercent)), SpotAllocationStrategy: aws.String(m.SpotStrategy),
@@ -30,12 +29,12 @@ func launchFrom(want topology.AutoScalingGroup, template *asgtypes.LaunchTemplat
 		},
 	}
 	for _, o := range m.Overrides {
-		policy.LaunchTemplate.Overrides = append(policy.LaunchTemplate.Overrides, override(o))
+		policy.LaunchTemplate.Overrides = append(policy.LaunchTemplate.Overrides, templateOverride(o))
 	}
 	return nil, policy
 }
 
-func override(o topology.InstanceOverride) asgtypes.LaunchTemplateOverrides {
+func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverrides {
 	if o.InstanceType != "" {
 		return asgtypes.LaunchTemplateOverrides{InstanceType: aws.String(o.InstanceType)}
 	}
@@ -47,14 +46,14 @@ func override(o topology.InstanceOverride) asgtypes.LaunchTemplateOverrides {
 	}}
 }
 
-// pinned is the template version that the group uses now: another policy is no reason
-// to launch from another version, which needs the gate.
-func (g Groups) pinned(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
+// currentTemplateSpec returns the launch template version that the group uses now. A change of the mixed instances policy must
+// keep that version, because changing it needs the quorum gate.
+func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
 	live, err := g.Live(ctx, group)
 	spec := awsapi.TemplateOf(live)
 	if spec == nil {
 		return nil, cmp.Or(err, fmt.Errorf("group %s launches from no template", group.Name))
 	}
-	// AWS answers with id and name, and takes only one of them.
+	// AWS returns both the ID and the name, but accepts only one of them.
 	return &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: spec.LaunchTemplateId, Version: spec.Version}, nil
 }

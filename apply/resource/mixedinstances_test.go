@@ -42,7 +42,7 @@ func TestPolicyIsPutOnChangedAndTakenOffWithoutMovingThePin(t *testing.T) {
 		wantPolicy(t, w, want, "1")
 
 		want.Template = template.Digest()
-		if err := newGroups(w.env).pin(t.Context(), want, w.ids); err != nil {
+		if err := newGroups(w.env).pinToLatestVersion(t.Context(), want, w.ids); err != nil {
 			t.Fatal(err)
 		}
 		wantPolicy(t, w, want, "2")
@@ -68,7 +68,7 @@ func TestGroupIsMadeWithItsPolicy(t *testing.T) {
 func wantPolicy(t *testing.T, w *world, want topology.AutoScalingGroup, version string) {
 	t.Helper()
 	template := &asgtypes.LaunchTemplateSpecification{LaunchTemplateId: aws.String(w.ids[want.LaunchTemplate]), Version: aws.String(version)}
-	only, mixed := launchFrom(want, template)
+	only, mixed := templateOrMixedPolicy(want, template)
 	g := w.groups(t)[0]
 	if diff := cmp.Diff(mixed, g.MixedInstancesPolicy, asAnswered...); diff != "" {
 		t.Errorf("policy (-want +got):\n%s", diff)

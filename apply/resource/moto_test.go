@@ -26,7 +26,7 @@ func TestTheKeysOfAnIssuerStayAsPublicAsTheyWere(t *testing.T) {
 		}
 		w.update(t, aStoreFile("s3://issuer/"+key, "keys: 2"))
 		got, err := api.GetObjectAcl(t.Context(), &s3.GetObjectAclInput{Bucket: bucket, Key: &key})
-		if err != nil || slices.ContainsFunc(got.Grants, readableByAll) != (acl == types.ObjectCannedACLPublicRead) {
+		if err != nil || slices.ContainsFunc(got.Grants, isPublicReadGrant) != (acl == types.ObjectCannedACLPublicRead) {
 			t.Errorf("%s: %v, %+v", acl, err, got)
 		}
 	}
@@ -43,7 +43,7 @@ func TestANewPublicFileGetsAPublicACLInABucketWithoutPolicy(t *testing.T) {
 		file.Public = public
 		w.create(t, file)
 		got, err := api.GetObjectAcl(t.Context(), &s3.GetObjectAclInput{Bucket: bucket, Key: &key})
-		if err != nil || slices.ContainsFunc(got.Grants, readableByAll) != public {
+		if err != nil || slices.ContainsFunc(got.Grants, isPublicReadGrant) != public {
 			t.Errorf("%s: %v, %+v", key, err, got)
 		}
 	}

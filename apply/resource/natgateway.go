@@ -13,11 +13,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) natGateways() row {
+// natGateways returns the handler for NAT gateways.
+func (e env) natGateways() kindHandler {
 	api := e.clients.EC2
-	return handled(handler[topology.NATGateway]{
-		// The gateway may be pending for long; the routes to it wait.
-		make: func(ctx context.Context, t task[topology.NATGateway]) (string, error) {
+	return newKindHandler(handler[topology.NATGateway]{
+		// A new gateway can be pending for a long time. The steps that create routes to it wait for that.
+		create: func(ctx context.Context, t task[topology.NATGateway]) (string, error) {
 			if id := t.idOf(t.want.Ref()); id != nil {
 				return *id, nil
 			}
@@ -25,31 +26,33 @@ func (e env) natGateways() row {
 				SubnetId: t.idOf(t.want.Subnet), AllocationId: t.idOf(t.want.ElasticIP), ConnectivityType: ec2types.ConnectivityTypePublic,
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeNatgateway, t.want.Tags),
 			}
-			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
+			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return idFrom(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
-			}, e.lifeOfNAT)
+				return callForID(ctx, api.CreateNatGateway, in, func(out *ec2.CreateNatGatewayOutput) *string { return out.NatGateway.NatGatewayId })
+			}, e.natGatewayLiveness)
 		},
-		takeUp: func(context.Context, task[topology.NATGateway], error) (string, error) {
+		adopt: func(context.Context, task[topology.NATGateway], error) (string, error) {
 			return "", condition.Wait(BusyWith("an older NAT gateway, which has the elastic IP"))
 		},
-		tag: e.tag,
-		// The elastic IP stays in use for a minute, and its release waits.
-		remove: calling(api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
+		updateTags: e.tagEC2,
+		// The Elastic IP stays in use for about a minute after the deletion. The step that releases it waits for that.
+		remove: sdkCall(api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
 		inUse:  BusyWith("the NAT gateway"),
 	})
 }
 
-func (e env) lifeOfNAT(ctx context.Context, id string) (life, error) {
+// natGatewayLiveness returns the [liveness] of a NAT gateway. A failed gateway is dead, and also returns AWS's reason as an
+// error.
+func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := e.clients.EC2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
 	if err != nil || len(out.NatGateways) == 0 {
-		return unseen, err
+		return resourceNotVisible, err
 	}
 	switch gateway := out.NatGateways[0]; gateway.State {
 	case ec2types.NatGatewayStateFailed:
-		return dead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
+		return resourceDead, fmt.Errorf("AWS could not create NAT gateway %s: %s: %s", id, aws.ToString(gateway.FailureCode), aws.ToString(gateway.FailureMessage))
 	case ec2types.NatGatewayStateDeleting, ec2types.NatGatewayStateDeleted:
-		return dead, nil
+		return resourceDead, nil
 	}
-	return alive, nil
+	return resourceLive, nil
 }

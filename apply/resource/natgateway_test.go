@@ -50,7 +50,7 @@ func TestLostAnswerNeverMakesASecondElasticIP(t *testing.T) {
 
 func (w *world) addresses(t *testing.T) []ec2types.Address {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeAddresses(t.Context(), &ec2.DescribeAddressesInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeAddresses(t.Context(), &ec2.DescribeAddressesInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}

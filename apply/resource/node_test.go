@@ -122,7 +122,7 @@ func TestInstancesOfAWarmPoolAreMadeAnewAtOnce(t *testing.T) {
 	instances = append(instances, served) // AWS took it since
 	plan := diff.Policy{}.Between(alone(t, want), alone(t, want), instances)
 	_, err := w.remover(plan).Roll(t.Context(), want)
-	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.WarmPoolRenewed {
+	if wait, _ := errors.AsType[*condition.WaitError](err); wait == nil || wait.Reason.Code != condition.InstancesEnding {
 		t.Errorf("got %v", err)
 	}
 	w.Settle(t)

@@ -11,25 +11,25 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// OIDC providers are bound to their ARNs. An account has one provider of an issuer, so
-// that a lost answer cannot make a second.
-func (e env) oidcProviders() row {
+// oidcProviders returns the handler for IAM OIDC providers. A provider's ID is its ARN. An account can have only one provider
+// per issuer, so a retry cannot create a duplicate.
+func (e env) oidcProviders() kindHandler {
 	p := oidcProviders{e}
-	return handled(handler[topology.OIDCProvider]{
-		make: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
-			return idFrom(ctx, p.clients.IAM.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
+	return newKindHandler(handler[topology.OIDCProvider]{
+		create: func(ctx context.Context, t task[topology.OIDCProvider]) (string, error) {
+			return callForID(ctx, p.clients.IAM.CreateOpenIDConnectProvider, &iam.CreateOpenIDConnectProviderInput{
 				Url: &t.want.Issuer, ClientIDList: t.want.ClientIDs, ThumbprintList: t.want.Thumbprints, Tags: iamTags(t.want.Tags),
 			}, func(out *iam.CreateOpenIDConnectProviderOutput) *string { return out.OpenIDConnectProviderArn })
 		},
-		takeUp: p.takeUp, tag: p.tag,
-		fields: []field[topology.OIDCProvider]{
-			{"thumbprints", calling(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
+		adopt: p.adopt, updateTags: p.updateTags,
+		fields: []fieldUpdater[topology.OIDCProvider]{
+			{"thumbprints", sdkCall(p.clients.IAM.UpdateOpenIDConnectProviderThumbprint, func(t task[topology.OIDCProvider], in *iam.UpdateOpenIDConnectProviderThumbprintInput) {
 				in.OpenIDConnectProviderArn = &t.id
 				in.ThumbprintList = t.want.Thumbprints
-			}), later},
-			{"clientIDs", p.setClients, later},
+			}), onChange},
+			{"clientIDs", p.setClientIDs, onChange},
 		},
-		remove: calling(p.clients.IAM.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
+		remove: sdkCall(p.clients.IAM.DeleteOpenIDConnectProvider, func(t task[topology.OIDCProvider], in *iam.DeleteOpenIDConnectProviderInput) {
 			in.OpenIDConnectProviderArn = &t.id
 		}),
 		inUse: BusyWith("the provider"),
@@ -38,9 +38,9 @@ func (e env) oidcProviders() row {
 
 type oidcProviders struct{ env }
 
-// takeUp finds the ARN of the issuer's provider, if it is ours.
-func (p oidcProviders) takeUp(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
-	unseen := NotShown("the provider")
+// adopt returns the ARN of the issuer's existing provider if the cluster owns it.
+func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
+	notVisible := NotShown("the provider")
 	list, err := p.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
 		return "", err
@@ -51,25 +51,25 @@ func (p oidcProviders) takeUp(ctx context.Context, t task[topology.OIDCProvider]
 		}
 		found, err := p.clients.IAM.GetOpenIDConnectProvider(ctx, &iam.GetOpenIDConnectProviderInput{OpenIDConnectProviderArn: entry.Arn})
 		if err != nil {
-			return "", WaitIfBusy(err, unseen)
+			return "", WaitIfBusy(err, notVisible)
 		}
-		if !ownsIAM(p.cluster, found.Tags) {
+		if !hasIAMOwnershipTag(p.cluster, found.Tags) {
 			return "", foreignNameError(t.want.Ref(), conflict)
 		}
 		return aws.ToString(entry.Arn), nil
 	}
-	return "", condition.Wait(unseen)
+	return "", condition.Wait(notVisible)
 }
 
-// setClients accepts new audiences before it refuses old ones.
-func (p oidcProviders) setClients(ctx context.Context, t task[topology.OIDCProvider]) error {
-	for _, id := range missing(t.want.ClientIDs, t.have.ClientIDs) {
+// setClientIDs adds the new audiences before it removes the old ones.
+func (p oidcProviders) setClientIDs(ctx context.Context, t task[topology.OIDCProvider]) error {
+	for _, id := range difference(t.want.ClientIDs, t.have.ClientIDs) {
 		_, err := p.clients.IAM.AddClientIDToOpenIDConnectProvider(ctx, &iam.AddClientIDToOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
 		if err != nil {
 			return err
 		}
 	}
-	for _, id := range missing(t.have.ClientIDs, t.want.ClientIDs) {
+	for _, id := range difference(t.have.ClientIDs, t.want.ClientIDs) {
 		_, err := p.clients.IAM.RemoveClientIDFromOpenIDConnectProvider(ctx, &iam.RemoveClientIDFromOpenIDConnectProviderInput{OpenIDConnectProviderArn: &t.id, ClientID: &id})
 		if err != nil {
 			return err
@@ -78,7 +78,7 @@ func (p oidcProviders) setClients(ctx context.Context, t task[topology.OIDCProvi
 	return nil
 }
 
-func (p oidcProviders) tag(ctx context.Context, arn string, tags tagChange) error {
-	return retag(ctx, tags, p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
+func (p oidcProviders) updateTags(ctx context.Context, arn string, tags tagChange) error {
+	return applyTagChange(ctx, tags, p.clients.IAM.TagOpenIDConnectProvider, &iam.TagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, Tags: iamTags(tags.set)},
 		p.clients.IAM.UntagOpenIDConnectProvider, &iam.UntagOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, TagKeys: tags.drop})
 }

@@ -69,7 +69,7 @@ func TestRoleFollowsItsProvider(t *testing.T) {
 
 func TestRoleWaitsForItsProvider(t *testing.T) {
 	w := simulatedWorld(t, testRegion)
-	_, err := rowsFor(w.env)[topology.KindIAMRole].create(t.Context(), anAccountRole(anOIDCProvider().Ref()), w.ids)
+	_, err := kindHandlers(w.env)[topology.KindIAMRole].create(t.Context(), anAccountRole(anOIDCProvider().Ref()), w.ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
 		t.Errorf("got %v", err)
 	}

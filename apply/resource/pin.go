@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Live is the group as it is now.
+// Live describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
 func (g Groups) Live(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
 	found, err := g.Find(ctx, group.Name)
 	if err != nil {
@@ -24,54 +24,57 @@ func (g Groups) Live(ctx context.Context, group topology.AutoScalingGroup) (asgt
 	return found[0], nil
 }
 
-// pin makes the group launch from the newest version of its template.
-func (g Groups) pin(ctx context.Context, group topology.AutoScalingGroup, ids topology.Bindings) error {
-	template, err := pinTo(group, ids)
+// pinToLatestVersion makes the group launch from the latest version number of its launch template.
+func (g Groups) pinToLatestVersion(ctx context.Context, group topology.AutoScalingGroup, ids topology.Bindings) error {
+	template, err := latestTemplateSpec(group, ids)
 	if err != nil {
 		return err
 	}
-	only, mixed := launchFrom(group, template)
+	plainTemplate, mixedPolicy := templateOrMixedPolicy(group, template)
 	_, err = g.api.UpdateAutoScalingGroup(ctx, &autoscaling.UpdateAutoScalingGroupInput{
-		AutoScalingGroupName: aws.String(group.Name), LaunchTemplate: only, MixedInstancesPolicy: mixed,
+		AutoScalingGroupName: aws.String(group.Name), LaunchTemplate: plainTemplate, MixedInstancesPolicy: mixedPolicy,
 	})
 	if err != nil && isPropagating(err) {
-		return condition.Wait(NotKnown("the new version of the template"))
+		return condition.Wait(NotShown("the new version of the template"))
 	}
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// pinFollowers pins the cluster's groups that make instances from the newest or the
-// default version of a template, whichever that is, to the number that is meant by the
-// word now. It asks AWS and not the plan: a user may have pointed a group at $Latest
-// a moment ago.
-func (g Groups) pinFollowers(ctx context.Context, template string, meant func(word string) (string, error)) error {
-	groups, err := groupsOf(ctx, g.api, g.cluster)
+// pinUnpinnedGroups finds the cluster's groups that use $Latest or $Default of a launch template, and pins each to the version
+// number that resolve returns. It lists the groups in AWS, because a user may have switched one to $Latest since the plan was
+// made.
+func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolve func(alias string) (string, error)) error {
+	groups, err := listClusterGroups(ctx, g.api, g.cluster)
 	if err != nil {
 		return err
 	}
 	for _, group := range groups {
 		spec := awsapi.TemplateOf(group)
-		if spec == nil || aws.ToString(spec.LaunchTemplateId) != template || aws.ToString(group.Status) != "" {
+		usesTemplate := spec != nil && aws.ToString(spec.LaunchTemplateId) == templateID
+		isDeleting := aws.ToString(group.Status) != ""
+		if !usesTemplate || isDeleting {
 			continue
 		}
-		word := aws.ToString(spec.Version)
-		if word != topology.LatestVersion && word != topology.DefaultVersion && word != "" {
+		alias := aws.ToString(spec.Version)
+		if alias != topology.LatestVersion && alias != topology.DefaultVersion && alias != "" {
 			continue
 		}
-		version, err := meant(word)
+		version, err := resolve(alias)
 		if err != nil {
 			return err
 		}
-		// AWS refuses a version whose image is deregistered. Such a group can launch nothing, so it may as well follow the next version.
-		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinnedTo(group, version)); err != nil && !isImageMissing(err) {
+		// AWS refuses a version whose AMI is deregistered. Such a group cannot launch instances anyway, so it stays unpinned and
+		// picks up the next version.
+		if _, err := g.api.UpdateAutoScalingGroup(ctx, pinVersionInput(group, version)); err != nil && !isImageMissing(err) {
 			return WaitIfBusy(err, GroupBusy)
 		}
 	}
 	return nil
 }
 
-// pinnedTo is what makes a group launch from a version of the template that it launches from already.
-func pinnedTo(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
+// pinVersionInput returns the request that pins a group to the given version of its current launch template. It preserves the
+// group's mixed instances policy.
+func pinVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
 	spec := awsapi.TemplateOf(group)
 	policy := group.MixedInstancesPolicy
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}

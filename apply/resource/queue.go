@@ -15,41 +15,42 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var queueNew = NotShown("the new queue")
+var queueNotVisible = NotShown("the new queue")
 
-// Queues are bound to their ARNs, which is what rules send to. SQS's own calls take
-// URLs, which follow from the name.
-func (e env) queues() row {
+// queues returns the handler for SQS queues. A queue's ID is its ARN, which event rules use as their target. SQS calls take the
+// queue's URL, which is resolved from its name.
+func (e env) queues() kindHandler {
 	q := queues{e}
-	return handled(handler[topology.Queue]{
-		make: q.make, tag: q.tag,
-		fields: []field[topology.Queue]{{"retention policy", func(ctx context.Context, t task[topology.Queue]) error {
-			url, err := q.url(ctx, t.want.Name)
+	return newKindHandler(handler[topology.Queue]{
+		create: q.ensureQueue, updateTags: q.updateTags,
+		fields: []fieldUpdater[topology.Queue]{{"retention policy", func(ctx context.Context, t task[topology.Queue]) error {
+			url, err := q.getURL(ctx, t.want.Name)
 			if err != nil {
 				return err
 			}
-			return q.set(ctx, t.want, url, t.id)
-		}, later}},
+			return q.setAttributes(ctx, t.want, url, t.id)
+		}, onChange}},
 		remove: func(ctx context.Context, t task[topology.Queue]) error {
-			url, err := q.url(ctx, t.have.Name)
+			url, err := q.getURL(ctx, t.have.Name)
 			if err == nil {
 				_, err = q.clients.SQS.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: &url})
 			}
 			return err
 		},
-		late: queueNew, inUse: usedBy("something"),
+		notReady: queueNotVisible, inUse: usedBy("something"),
 	})
 }
 
 type queues struct{ env }
 
-// make makes the queue and then writes its policy, which needs the queue's ARN. It
-// checks first, because SQS answers a creating call with a stranger's queue, too, if
-// that has the same attributes. A queue of ours gets what it lacks.
-func (q queues) make(ctx context.Context, t task[topology.Queue]) (string, error) {
-	url, err := q.find(ctx, t.want)
+// ensureQueue creates the queue if it does not exist, sets its attributes, and returns its ARN. The policy is set in a second
+// call, because it depends on the ARN.
+//
+// Ownership is checked first, because CreateQueue also succeeds for an unrelated queue with the same name and attributes.
+func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string, error) {
+	url, err := q.findOwnedURL(ctx, t.want)
 	if err == nil && url == "" {
-		url, err = q.create(ctx, t.want)
+		url, err = q.createQueue(ctx, t.want)
 	}
 	if err != nil {
 		return "", err
@@ -61,12 +62,12 @@ func (q queues) make(ctx context.Context, t task[topology.Queue]) (string, error
 		return "", err
 	}
 	arn := out.Attributes[string(sqstypes.QueueAttributeNameQueueArn)]
-	return arn, q.set(ctx, t.want, url, arn)
+	return arn, q.setAttributes(ctx, t.want, url, arn)
 }
 
-// find is the URL of our queue of that name; empty if there is none.
-func (q queues) find(ctx context.Context, want topology.Queue) (url string, err error) {
-	url, err = q.url(ctx, want.Name)
+// findOwnedURL returns the URL of the queue, or "" if it does not exist. It fails if the cluster does not own the queue.
+func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url string, err error) {
+	url, err = q.getURL(ctx, want.Name)
 	if awsapi.NotFound(err) {
 		return "", nil
 	}
@@ -83,10 +84,10 @@ func (q queues) find(ctx context.Context, want topology.Queue) (url string, err 
 	return url, nil
 }
 
-func (q queues) create(ctx context.Context, want topology.Queue) (url string, err error) {
+func (q queues) createQueue(ctx context.Context, want topology.Queue) (url string, err error) {
 	out, err := q.clients.SQS.CreateQueue(ctx, &sqs.CreateQueueInput{
 		QueueName:  &want.Name,
-		Attributes: map[string]string{retentionOf: strconv.Itoa(want.Retention)}, Tags: want.Tags,
+		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)}, Tags: want.Tags,
 	})
 	switch {
 	case err != nil && awsapi.AlreadyExists(err):
@@ -97,25 +98,25 @@ func (q queues) create(ctx context.Context, want topology.Queue) (url string, er
 	return aws.ToString(out.QueueUrl), nil
 }
 
-// SQS's names of the attributes that are written.
+// The names of the queue attributes that Quorate sets.
 const (
-	retentionOf = string(sqstypes.QueueAttributeNameMessageRetentionPeriod)
-	policyOf    = string(sqstypes.QueueAttributeNamePolicy)
+	retentionAttribute = string(sqstypes.QueueAttributeNameMessageRetentionPeriod)
+	policyAttribute    = string(sqstypes.QueueAttributeNamePolicy)
 )
 
-func (q queues) url(ctx context.Context, name string) (string, error) {
-	return idFrom(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
+func (q queues) getURL(ctx context.Context, name string) (string, error) {
+	return callForID(ctx, q.clients.SQS.GetQueueUrl, &sqs.GetQueueUrlInput{QueueName: &name}, func(out *sqs.GetQueueUrlOutput) *string { return out.QueueUrl })
 }
 
-func (q queues) set(ctx context.Context, want topology.Queue, url, arn string) error {
+func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn string) error {
 	_, err := q.clients.SQS.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: map[string]string{
-		retentionOf: strconv.Itoa(want.Retention), policyOf: want.PolicyIn(topology.AccountOf(arn)),
+		retentionAttribute: strconv.Itoa(want.Retention), policyAttribute: want.PolicyIn(topology.AccountOf(arn)),
 	}})
 	return err
 }
 
-func (q queues) tag(ctx context.Context, arn string, tags tagChange) error {
-	url, err := q.url(ctx, arn[strings.LastIndex(arn, ":")+1:])
+func (q queues) updateTags(ctx context.Context, arn string, tags tagChange) error {
+	url, err := q.getURL(ctx, arn[strings.LastIndex(arn, ":")+1:])
 	if err == nil {
 		_, err = q.clients.SQS.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: &url, Tags: tags.set})
 	}

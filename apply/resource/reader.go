@@ -26,7 +26,8 @@ type Reader struct {
 	balancers Balancers
 }
 
-// Facts takes four kinds of call, side by side, of which one is made for each load balancer.
+// Facts concurrently reads the given groups and volumes, the control-plane instances, and the target health of the given load
+// balancers.
 func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (facts controlplane.Facts, err error) {
 	err = awsapi.Together(
 		func() error {
@@ -44,7 +45,7 @@ func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers [
 	return facts, err
 }
 
-// GroupOf is a group in the words of apply/controlplane.
+// GroupOf converts an Auto Scaling group from the SDK's type to a [controlplane.Group].
 func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 	spec := awsapi.TemplateOf(g)
 	group := controlplane.Group{
@@ -67,7 +68,7 @@ func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 	return group
 }
 
-// ControlPlaneInstances lists those that are pending or running, by ID.
+// ControlPlaneInstances returns the cluster's pending and running control-plane instances, by instance ID.
 func (r Reader) ControlPlaneInstances(ctx context.Context) (map[string]controlplane.Instance, error) {
 	instances, err := awsapi.Instances(ctx, r.ec2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{
 		awsapi.Filter("tag:"+topology.TagCluster, r.cluster), awsapi.Filter("tag:"+topology.TagRoleControl, "1"),
@@ -80,9 +81,10 @@ func (r Reader) ControlPlaneInstances(ctx context.Context) (map[string]controlpl
 	return found, err
 }
 
-// tagTemplateVersion is written by Auto Scaling on the instances that it makes.
+// tagTemplateVersion is the tag in which AWS records the launch template version of an instance.
 const tagTemplateVersion = "aws:ec2launchtemplate:version"
 
+// instanceOf converts an EC2 instance to a [controlplane.Instance]. Missing or malformed tags give zero values.
 func instanceOf(i ec2types.Instance) controlplane.Instance {
 	instance := controlplane.Instance{
 		Instance: repair.Instance{
@@ -100,19 +102,19 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 	return instance
 }
 
-// Volumes describes those that exist.
+// Volumes returns the tags and attachments of the given volumes. References without a known ID are skipped.
 func (r Reader) Volumes(ctx context.Context, refs []topology.Ref) (map[topology.Ref]controlplane.Volume, error) {
 	known := r.ids()
-	made := map[string]topology.Ref{}
+	refsByID := map[string]topology.Ref{}
 	for _, ref := range refs {
 		if id, ok := known.ID(ref); ok {
-			made[id] = ref
+			refsByID[id] = ref
 		}
 	}
-	if len(made) == 0 {
+	if len(refsByID) == 0 {
 		return nil, nil
 	}
-	out, err := r.ec2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: slices.Sorted(maps.Keys(made))})
+	out, err := r.ec2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: slices.Sorted(maps.Keys(refsByID))})
 	if err != nil {
 		return nil, err
 	}
@@ -122,12 +124,12 @@ func (r Reader) Volumes(ctx context.Context, refs []topology.Ref) (map[topology.
 		for _, a := range v.Attachments {
 			volume.Attachments = append(volume.Attachments, controlplane.Attachment{Instance: aws.ToString(a.InstanceId), State: string(a.State), Since: aws.ToTime(a.AttachTime)})
 		}
-		found[made[volume.ID]] = volume
+		found[refsByID[volume.ID]] = volume
 	}
 	return found, nil
 }
 
-// Impaired reports that EC2's own checks of an instance fail.
+// Impaired reports whether the instance fails EC2's instance or system status check.
 func (r Reader) Impaired(ctx context.Context, instance string) (bool, error) {
 	out, err := r.ec2.DescribeInstanceStatus(ctx, &ec2.DescribeInstanceStatusInput{InstanceIds: []string{instance}})
 	if err != nil {

@@ -17,23 +17,26 @@ import (
 // maxTagValue is EC2's limit, in characters.
 const maxTagValue = 256
 
-// RetireVolume takes a volume away from its etcd member and keeps its data. etcd-manager finds volumes by their tags, so no
-// instance attaches it again, and the next plan creates an empty one in its place without a confirmation. It does not
-// detach the volume: an instance that has it goes on using it. extra are further tags to set. It is idempotent.
+// RetireVolume removes a volume from its etcd member by retagging it, and keeps its data. It is idempotent. extra holds
+// additional tags to set.
+//
+// etcd-manager finds volumes by their tags, so no instance attaches this one again, and the next plan creates an empty
+// replacement without asking for confirmation. The volume is not detached: an instance that has it continues to use it.
 func (c *Client) RetireVolume(ctx context.Context, id string, v topology.Volume, reason string, extra topology.Tags) error {
 	tags := topology.Tags{
 		topology.TagRetiredFrom:   v.Name,
 		topology.TagRetiredReason: printable.Shorten(c.now().UTC().Format(time.RFC3339)+" "+reason, maxTagValue),
 	}
 	maps.Copy(tags, extra)
-	// The removal is the commit point. The name goes with it, because kops fails on two volumes of one name.
-	if err := c.tag(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + v.EtcdCluster}}); err != nil {
+	// Removing the etcd tag is the commit point. The Name tag is removed in the same call, because kops fails if two volumes
+	// have the same name.
+	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + v.EtcdCluster}}); err != nil {
 		return err
 	}
-	return c.tag(ctx, id, tagChange{set: topology.Tags{topology.TagName: "retired." + v.Name}})
+	return c.tagEC2(ctx, id, tagChange{set: topology.Tags{topology.TagName: "retired." + v.Name}})
 }
 
-// IsVolumeUsable reports that a volume exists and is not retired, so that etcd-manager could attach it.
+// IsVolumeUsable reports whether a volume exists and is not retired, so that etcd-manager could attach it.
 func (c *Client) IsVolumeUsable(ctx context.Context, id string) (bool, error) {
 	out, err := c.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
 	if awsapi.Code(err) == "InvalidVolume.NotFound" {

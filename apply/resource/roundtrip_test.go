@@ -88,7 +88,7 @@ func (w *world) converge(t *testing.T, cluster desired.Cluster, want topology.To
 // group is pinned at once: instances are not what this test is about.
 func (w *world) runSteps(t *testing.T, plan diff.Plan) {
 	t.Helper()
-	rows, waiting := rowsFor(w.env), map[topology.Ref]bool{}
+	rows, waiting := kindHandlers(w.env), map[topology.Ref]bool{}
 	for _, step := range order.Steps(plan, nil) {
 		row, c := rows[step.Change.Ref.Kind], step.Change
 		if slices.ContainsFunc(step.After, func(r topology.Ref) bool { return waiting[r] }) {
@@ -109,10 +109,10 @@ func (w *world) runSteps(t *testing.T, plan diff.Plan) {
 			}
 			err = row.remove(t.Context(), c.Have, w.ids)
 		case diff.Retire:
-			err = volumeDeleter{w.env.clients.EC2, testCluster, time.Now}.delete(t.Context(), c.Have.(topology.Volume), w.ids)
+			err = volumeDeleter{w.env.clients.EC2, testCluster, time.Now}.advanceDeletion(t.Context(), c.Have.(topology.Volume), w.ids)
 		case diff.Roll:
 			if learned, err = row.update(t.Context(), c, w.ids); err == nil {
-				err = newGroups(w.env).pin(t.Context(), c.Want.(topology.AutoScalingGroup), w.ids)
+				err = newGroups(w.env).pinToLatestVersion(t.Context(), c.Want.(topology.AutoScalingGroup), w.ids)
 			}
 		default:
 			t.Fatalf("%s %s: %s", c.Effect, c.Ref, c.Reason)

@@ -14,53 +14,54 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) routeTables() row {
+// routeTables returns the handler for route tables, including their routes and subnet associations.
+func (e env) routeTables() kindHandler {
 	r := routeTables{e.clients.EC2}
-	return handled(handler[topology.RouteTable]{
-		// The call takes a token. It still checks first, in case the plan comes from an answer that lacked the table.
+	return newKindHandler(handler[topology.RouteTable]{
+		// CreateRouteTable accepts a client token. Search first anyway, in case the plan is based on a stale read that missed
+		// the table.
 		find: func(ctx context.Context, t task[topology.RouteTable]) ([]string, error) {
-			out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{Filters: e.ours(t.want)})
+			out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{Filters: e.ownedByNameFilters(t.want)})
 			if err != nil {
 				return nil, err
 			}
 			return awsapi.Texts(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
 		},
-		make: func(ctx context.Context, t task[topology.RouteTable]) (string, error) {
+		create: func(ctx context.Context, t task[topology.RouteTable]) (string, error) {
 			in := &ec2.CreateRouteTableInput{VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeRouteTable, t.want.Tags)}
-			return e.tokens().make(ctx, t.want.Ref(), in, func(token string) (string, error) {
+			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
-				return idFrom(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string { return out.RouteTable.RouteTableId })
-			}, r.lifeOf)
+				return callForID(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string { return out.RouteTable.RouteTableId })
+			}, r.checkLiveness)
 		},
-		tag: e.tag,
-		// Routes are written before subnets are associated, so that no subnet ever has a table that leads nowhere.
-		fields: []field[topology.RouteTable]{{"routes", r.setRoutes, always}, {"subnets", r.associate, always}},
-		remove: r.remove,
-		late:   NotKnown("the new route table"), inUse: usedBy("a subnet"),
+		updateTags: e.tagEC2,
+		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
+		fields:   []fieldUpdater[topology.RouteTable]{{"routes", r.setRoutes, onCreateAndChange}, {"subnets", r.associateSubnets, onCreateAndChange}},
+		remove:   r.remove,
+		notReady: NotShown("the new route table"), inUse: usedBy("a subnet"),
 	})
 }
 
 type routeTables struct{ api *ec2.Client }
 
-func (r routeTables) lifeOf(ctx context.Context, id string) (life, error) {
+func (r routeTables) checkLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{id}})
 	if err != nil || len(out.RouteTables) == 0 {
-		return unseen, err
+		return resourceNotVisible, err
 	}
-	return alive, nil
+	return resourceLive, nil
 }
 
-// setRoutes makes each route, or turns the one to the same destination to the wanted
-// target.
+// setRoutes creates the missing routes. If a route to the same destination exists, it replaces that route's target.
 func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable]) error {
-	for _, route := range missing(t.want.Routes, t.have.Routes) {
+	for _, route := range difference(t.want.Routes, t.have.Routes) {
 		in, err := routeInput(t.id, route, aws.ToString(t.idOf(route.Target)))
 		if err != nil {
 			return err
 		}
 		_, err = r.api.CreateRoute(ctx, in)
 		if err != nil && awsapi.AlreadyExists(err) {
-			_, err = r.api.ReplaceRoute(ctx, replacing(in))
+			_, err = r.api.ReplaceRoute(ctx, replaceRouteInput(in))
 		}
 		if err != nil {
 			return WaitIfBusy(err, BusyWith(route.Target.String()))
@@ -69,7 +70,7 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 	return nil
 }
 
-// routeInput puts the target where AWS wants it by what its id begins with.
+// routeInput builds a CreateRoute request. The prefix of the target's ID, such as "nat", selects the field that holds it.
 func routeInput(table string, route topology.Route, target string) (*ec2.CreateRouteInput, error) {
 	in := &ec2.CreateRouteInput{RouteTableId: &table}
 	if destination := aws.String(route.Destination.String()); route.Destination.Addr().Is4() {
@@ -77,19 +78,19 @@ func routeInput(table string, route topology.Route, target string) (*ec2.CreateR
 	} else {
 		in.DestinationIpv6CidrBlock = destination
 	}
-	kind, _, _ := strings.Cut(target, "-")
-	places := map[string]**string{
+	prefix, _, _ := strings.Cut(target, "-")
+	targetFields := map[string]**string{
 		"igw": &in.GatewayId, "vgw": &in.GatewayId, "nat": &in.NatGatewayId, "tgw": &in.TransitGatewayId, "pcx": &in.VpcPeeringConnectionId,
 		"eigw": &in.EgressOnlyInternetGatewayId, "i": &in.InstanceId, "eni": &in.NetworkInterfaceId,
 	}
-	if places[kind] == nil {
+	if targetFields[prefix] == nil {
 		return nil, fmt.Errorf("a route cannot lead to %s", target)
 	}
-	*places[kind] = &target
+	*targetFields[prefix] = &target
 	return in, nil
 }
 
-func replacing(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
+func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 	return &ec2.ReplaceRouteInput{
 		RouteTableId: in.RouteTableId, DestinationCidrBlock: in.DestinationCidrBlock, DestinationIpv6CidrBlock: in.DestinationIpv6CidrBlock,
 		GatewayId: in.GatewayId, NatGatewayId: in.NatGatewayId, TransitGatewayId: in.TransitGatewayId, VpcPeeringConnectionId: in.VpcPeeringConnectionId,
@@ -97,12 +98,12 @@ func replacing(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 	}
 }
 
-// associate gives the subnets this table, also those that have another one.
-func (r routeTables) associate(ctx context.Context, t task[topology.RouteTable]) error {
-	for _, subnet := range t.idsOf(missing(t.want.Subnets, t.have.Subnets)) {
+// associateSubnets associates the desired subnets with the table, including subnets that currently use another table.
+func (r routeTables) associateSubnets(ctx context.Context, t task[topology.RouteTable]) error {
+	for _, subnet := range t.idsOf(difference(t.want.Subnets, t.have.Subnets)) {
 		_, err := r.api.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
 		if err != nil && awsapi.AlreadyExists(err) {
-			err = r.reassociate(ctx, t.id, subnet)
+			err = r.replaceAssociation(ctx, t.id, subnet)
 		}
 		if err != nil {
 			return err
@@ -111,9 +112,9 @@ func (r routeTables) associate(ctx context.Context, t task[topology.RouteTable])
 	return nil
 }
 
-// reassociate moves the subnet over from the table it has, in one call, so that it is
-// never without.
-func (r routeTables) reassociate(ctx context.Context, table, subnet string) error {
+// replaceAssociation moves a subnet from its current route table to the given one. It uses a single call, so that the subnet
+// always has a table.
+func (r routeTables) replaceAssociation(ctx context.Context, table, subnet string) error {
 	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("association.subnet-id", subnet)},
 	})
@@ -137,8 +138,8 @@ func (r routeTables) reassociate(ctx context.Context, table, subnet string) erro
 	return condition.Wait(NotShown("the subnet's route table"))
 }
 
-// remove takes the table from its subnets first; they fall back to the VPC's main
-// table, which nothing of ours uses.
+// remove disassociates the table from its subnets and deletes it. The subnets fall back to the VPC's main route table, which the
+// cluster does not otherwise use.
 func (r routeTables) remove(ctx context.Context, t task[topology.RouteTable]) error {
 	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{t.id}})
 	if err != nil {

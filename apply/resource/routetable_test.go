@@ -90,7 +90,7 @@ func TestRouteTargetsByTheirIDs(t *testing.T) {
 
 func (w *world) routeTables(t *testing.T) []ec2types.RouteTable {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeRouteTables(t.Context(), &ec2.DescribeRouteTablesInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeRouteTables(t.Context(), &ec2.DescribeRouteTablesInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}

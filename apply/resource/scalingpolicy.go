@@ -10,11 +10,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Scaling policies are bound to their own references' names, like lifecycle hooks. The
-// alarms that AWS makes for a policy are AWS's, and go with it.
-func (e env) scalingPolicies() row {
+// scalingPolicies returns the handler for target tracking policies. AWS creates and deletes a policy's alarms itself.
+func (e env) scalingPolicies() kindHandler {
 	api := e.clients.AutoScaling
-	return handled(putting(func(ctx context.Context, t task[topology.ScalingPolicy]) error {
+	put := func(ctx context.Context, t task[topology.ScalingPolicy]) error {
 		_, err := api.PutScalingPolicy(ctx, &autoscaling.PutScalingPolicyInput{
 			AutoScalingGroupName: t.idOf(t.want.Group), PolicyName: &t.want.Name, PolicyType: &t.want.Type, Enabled: &t.want.Enabled,
 			TargetTrackingConfiguration: &asgtypes.TargetTrackingConfiguration{
@@ -23,8 +22,11 @@ func (e env) scalingPolicies() row {
 			},
 		})
 		return err
-	}, calling(api.DeletePolicy, func(t task[topology.ScalingPolicy], in *autoscaling.DeletePolicyInput) { // the group keeps the capacity that it has
+	}
+	// Deleting a policy leaves the group at its current capacity.
+	remove := sdkCall(api.DeletePolicy, func(t task[topology.ScalingPolicy], in *autoscaling.DeletePolicyInput) {
 		in.AutoScalingGroupName = &t.have.Group.Name
 		in.PolicyName = &t.have.Name
-	})))
+	})
+	return newKindHandler(groupSubresourceHandler(put, remove))
 }

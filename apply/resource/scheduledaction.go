@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Scheduled actions are bound to their own references' names, like lifecycle hooks.
-func (e env) scheduledActions() row {
+// scheduledActions returns the handler for the scheduled actions of Auto Scaling groups.
+func (e env) scheduledActions() kindHandler {
 	api := e.clients.AutoScaling
-	return handled(putting(func(ctx context.Context, t task[topology.ScheduledAction]) error {
+	put := func(ctx context.Context, t task[topology.ScheduledAction]) error {
 		in := &autoscaling.PutScheduledUpdateGroupActionInput{
 			AutoScalingGroupName: t.idOf(t.want.Group), ScheduledActionName: &t.want.Name, Recurrence: &t.want.Recurrence,
 			TimeZone: awsapi.Present(t.want.TimeZone), MinSize: aws.Int32(int32(t.want.Min)), MaxSize: aws.Int32(int32(t.want.Max)),
@@ -32,9 +32,11 @@ func (e env) scheduledActions() row {
 		}
 		_, err := api.PutScheduledUpdateGroupAction(ctx, in)
 		return err
-	}, calling(api.DeleteScheduledAction, func(t task[topology.ScheduledAction], in *autoscaling.DeleteScheduledActionInput) {
-		// The group keeps the bounds that it has; if those are the action's, the next reconcile sees them drift from the manifest.
+	}
+	remove := sdkCall(api.DeleteScheduledAction, func(t task[topology.ScheduledAction], in *autoscaling.DeleteScheduledActionInput) {
+		// The group keeps its current minimum and maximum size. If the action set them, the next reconcile sees them as drift.
 		in.AutoScalingGroupName = &t.have.Group.Name
 		in.ScheduledActionName = &t.have.Name
-	})))
+	})
+	return newKindHandler(groupSubresourceHandler(put, remove))
 }

@@ -103,7 +103,7 @@ func TestFirstEgressRuleIsTakenUpAndTagged(t *testing.T) {
 
 func (w *world) securityGroups(t *testing.T) []ec2types.SecurityGroup {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeSecurityGroups(t.Context(), &ec2.DescribeSecurityGroupsInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeSecurityGroups(t.Context(), &ec2.DescribeSecurityGroupsInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func (w *world) count(t *testing.T, rule topology.SecurityGroupRule) int {
 	permission := permissionOf(task[topology.SecurityGroupRule]{want: rule, ids: w.ids})
 	n := 0
 	for _, r := range w.rules(t, rule.Group) {
-		if aws.ToBool(r.IsEgress) == (rule.Direction == topology.Egress) && allows(r, permission) {
+		if aws.ToBool(r.IsEgress) == (rule.Direction == topology.Egress) && matchesPermission(r, permission) {
 			n++
 		}
 	}

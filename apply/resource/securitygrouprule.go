@@ -14,43 +14,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) securityGroupRules() row {
+// securityGroupRules returns the handler for security group rules. Only their tags can be updated.
+func (e env) securityGroupRules() kindHandler {
 	r := securityGroupRules{e}
-	return handled(handler[topology.SecurityGroupRule]{
-		make: r.make, takeUp: r.takeUp, tag: e.tag, remove: r.remove,
-		late: NotKnown("the new security group"), inUse: BusyWith("the rule"),
+	return newKindHandler(handler[topology.SecurityGroupRule]{
+		create: r.create, adopt: r.adopt, updateTags: e.tagEC2, remove: r.remove,
+		notReady: NotShown("the new security group"), inUse: BusyWith("the rule"),
 	})
 }
 
 type securityGroupRules struct{ env }
 
-func (r securityGroupRules) make(ctx context.Context, t task[topology.SecurityGroupRule]) (string, error) {
+func (r securityGroupRules) create(ctx context.Context, t task[topology.SecurityGroupRule]) (string, error) {
 	group := t.idOf(t.want.Group)
 	permissions := []ec2types.IpPermission{permissionOf(t)}
 	tags := awsapi.Tagged(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
-	var made []ec2types.SecurityGroupRule
+	var created []ec2types.SecurityGroupRule
 	if t.want.Direction == topology.Egress {
 		out, err := r.clients.EC2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
 		if err != nil {
 			return "", err
 		}
-		made = out.SecurityGroupRules
+		created = out.SecurityGroupRules
 	} else {
 		out, err := r.clients.EC2.AuthorizeSecurityGroupIngress(ctx, &ec2.AuthorizeSecurityGroupIngressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
 		if err != nil {
 			return "", err
 		}
-		made = out.SecurityGroupRules
+		created = out.SecurityGroupRules
 	}
-	if len(made) != 1 {
-		return "", fmt.Errorf("AWS made %d rules where one was asked for", len(made))
+	if len(created) != 1 {
+		return "", fmt.Errorf("AWS made %d rules where one was asked for", len(created))
 	}
-	return aws.ToString(made[0].SecurityGroupRuleId), nil
+	return aws.ToString(created[0].SecurityGroupRuleId), nil
 }
 
-// takeUp finds the rule that is there already and gives it the wanted tags: a group has each rule once, and AWS itself
-// puts the first egress rules into every new group, without our tags.
-func (r securityGroupRules) takeUp(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
+// adopt finds the identical existing rule and tags it. A group cannot contain the same rule twice, and AWS adds untagged default
+// egress rules to every new group.
+func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
 	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
 	rules, err := awsapi.All(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
 		return p.SecurityGroupRules
@@ -59,15 +60,15 @@ func (r securityGroupRules) takeUp(ctx context.Context, t task[topology.Security
 		return "", err
 	}
 	for _, rule := range rules {
-		if aws.ToBool(rule.IsEgress) == (t.want.Direction == topology.Egress) && allows(rule, permissionOf(t)) {
+		if aws.ToBool(rule.IsEgress) == (t.want.Direction == topology.Egress) && matchesPermission(rule, permissionOf(t)) {
 			id := aws.ToString(rule.SecurityGroupRuleId)
-			return id, r.tag(ctx, id, tagChange{set: t.want.Tags})
+			return id, r.tagEC2(ctx, id, tagChange{set: t.want.Tags})
 		}
 	}
 	return "", condition.Wait(NotShown("the rule"))
 }
 
-// permissionOf writes the rule as AWS takes it.
+// permissionOf converts the desired rule to EC2's format.
 func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
 	want := t.want
 	p := ec2types.IpPermission{IpProtocol: &want.Protocol, FromPort: aws.Int32(int32(want.FromPort)), ToPort: aws.Int32(int32(want.ToPort))}
@@ -84,14 +85,15 @@ func permissionOf(t task[topology.SecurityGroupRule]) ec2types.IpPermission {
 	return p
 }
 
-// allows reports whether AWS's rule is the one that the permission asks for. AWS
-// checks ports only with the protocols that have them (or types and codes).
-func allows(rule ec2types.SecurityGroupRule, p ec2types.IpPermission) bool {
-	switch protocol := aws.ToString(rule.IpProtocol); {
-	case protocol != *p.IpProtocol:
+// matchesPermission reports whether an existing rule has the same protocol, ports and peer as p. Like AWS, it compares ports
+// only for protocols that have ports, or ICMP types and codes.
+func matchesPermission(rule ec2types.SecurityGroupRule, p ec2types.IpPermission) bool {
+	protocol := aws.ToString(rule.IpProtocol)
+	if protocol != *p.IpProtocol {
 		return false
-	case !slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol):
-	case aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort:
+	}
+	hasPorts := slices.Contains([]string{"tcp", "udp", "icmp", "icmpv6"}, protocol)
+	if hasPorts && (aws.ToInt32(rule.FromPort) != *p.FromPort || aws.ToInt32(rule.ToPort) != *p.ToPort) {
 		return false
 	}
 	switch {

@@ -83,7 +83,7 @@ func TestTheNewestThreeSnapshotsOfEachEtcdStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(found) != backupsKept+1 { // the one taken after the last pruning, too
+	if len(found) != retainedSnapshots+1 { // the one taken after the last pruning, too
 		t.Errorf("%d snapshots stay", len(found))
 	}
 	if newest := b.now().Sub(found[0].Begun); newest != 10*time.Minute {

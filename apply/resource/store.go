@@ -19,117 +19,118 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// stateStore writes files where kops keeps them. A bucket may be in another region than the cluster.
+// stateStore reads and writes files in the kops state store. A bucket may be in a different region from the cluster.
 type stateStore struct {
 	api *s3.Client
 
-	mu    sync.Mutex
-	homes map[string]string // regions by bucket
+	mu      sync.Mutex
+	regions map[string]string // by bucket name
 }
 
-// An object is a place in S3.
-type object struct{ bucket, key string }
+// An s3Path is the location of an object or folder in S3.
+type s3Path struct{ bucket, key string }
 
 func newStateStore(api *s3.Client) *stateStore {
-	return &stateStore{api: api, homes: map[string]string{}}
+	return &stateStore{api: api, regions: map[string]string{}}
 }
 
-// folderOf is the cluster's folder.
-func folderOf(ids topology.Bindings) (object, error) {
+// clusterFolder returns the cluster's folder in the state store.
+func clusterFolder(ids topology.Bindings) (s3Path, error) {
 	base, known := ids[topology.Ref{Kind: topology.KindStateStore}]
 	if !known {
-		return object{}, errors.New("where the cluster's state store is was not found out")
+		return s3Path{}, errors.New("where the cluster's state store is was not found out")
 	}
-	return objectAt(base)
+	return parseS3URL(base)
 }
 
-func objectAt(url string) (object, error) {
+func parseS3URL(url string) (s3Path, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return object{}, fmt.Errorf("%s is not in S3, and nothing is written elsewhere", url)
+		return s3Path{}, fmt.Errorf("%s is not in S3, and nothing is written elsewhere", url)
 	}
 	bucket, key, _ := strings.Cut(rest, "/")
-	return object{bucket, strings.Trim(key, "/")}, nil
+	return s3Path{bucket, strings.Trim(key, "/")}, nil
 }
 
-// fileAt is the place of a path of the topology.
-func fileAt(ids topology.Bindings, name string) (object, error) {
+// resolveStorePath returns the S3 location of a state store file. name is either a URL or a path relative to the cluster's
+// folder. If ids has a separate location for the first segment of the path, that location is used.
+func resolveStorePath(ids topology.Bindings, name string) (s3Path, error) {
 	if strings.Contains(name, "://") {
-		return objectAt(name)
+		return parseS3URL(name)
 	}
 	top, rest, _ := strings.Cut(name, "/")
-	if url, elsewhere := ids[topology.Ref{Kind: topology.KindStateStore, Name: top}]; elsewhere {
-		return objectAt(url + "/" + rest)
+	if url, relocated := ids[topology.Ref{Kind: topology.KindStateStore, Name: top}]; relocated {
+		return parseS3URL(url + "/" + rest)
 	}
-	folder, err := folderOf(ids)
-	return folder.below(name), err
+	folder, err := clusterFolder(ids)
+	return folder.join(name), err
 }
 
-func (o object) below(names ...string) object {
-	return object{o.bucket, path.Join(append([]string{o.key}, names...)...)}
+func (o s3Path) join(names ...string) s3Path {
+	return s3Path{o.bucket, path.Join(append([]string{o.key}, names...)...)}
 }
 
-// beside is a place in the folder that this one is in.
-func (o object) beside(names ...string) object {
-	return object{o.bucket, path.Dir(o.key)}.below(names...)
+// sibling returns a path relative to the parent folder of o.
+func (o s3Path) sibling(names ...string) s3Path {
+	return s3Path{o.bucket, path.Dir(o.key)}.join(names...)
 }
 
-// put writes an object, or makes it: then AWS refuses where it is there.
-func (s *stateStore) put(ctx context.Context, at object, content string, only bool) error {
-	in := &s3.PutObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key), Body: strings.NewReader(content)}
-	if only {
+// put writes an object. If createOnly is true, S3 rejects the write if the object exists.
+func (s *stateStore) put(ctx context.Context, location s3Path, content string, createOnly bool) error {
+	in := &s3.PutObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key), Body: strings.NewReader(content)}
+	if createOnly {
 		in.IfNoneMatch = aws.String("*")
 	}
-	_, err := inRegion(ctx, s, at.bucket, s.api.PutObject, in)
+	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in)
 	if err != nil && awsapi.Busy(err) {
 		return &condition.WaitError{Reason: BusyWith("the same file for another client"), Refused: true}
 	}
 	return err
 }
 
-// publish writes a document of an issuer. As with kops, a new one gets a public ACL unless the bucket's policy is public.
-// An existing one gets its public ACL again, because S3 resets the ACL with every write.
-func (s *stateStore) publish(ctx context.Context, at object, content string, exists bool) error {
-	needed, err := s.needsACL(ctx, at, exists)
+// putPublic writes an OIDC discovery document. As in kops, a new object gets a public-read ACL unless the bucket policy is
+// public. An existing object with such an ACL gets it again, because S3 resets the ACL on every write.
+func (s *stateStore) putPublic(ctx context.Context, location s3Path, content string, exists bool) error {
+	needed, err := s.needsACL(ctx, location, exists)
 	if err != nil {
 		return err
 	}
 	if !needed {
-		return s.put(ctx, at, content, false)
+		return s.put(ctx, location, content, false)
 	}
-	in := &s3.PutObjectInput{Bucket: &at.bucket, Key: &at.key, Body: strings.NewReader(content), ACL: s3types.ObjectCannedACLPublicRead}
-	if _, err = inRegion(ctx, s, at.bucket, s.api.PutObject, in); err != nil {
-		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", at.bucket, err)
+	in := &s3.PutObjectInput{Bucket: &location.bucket, Key: &location.key, Body: strings.NewReader(content), ACL: s3types.ObjectCannedACLPublicRead}
+	if _, err = callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in); err != nil {
+		return fmt.Errorf("write with a public ACL (bucket %s must allow that, or have a public policy): %w", location.bucket, err)
 	}
 	return nil
 }
 
-func (s *stateStore) needsACL(ctx context.Context, at object, exists bool) (bool, error) {
+func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool) (bool, error) {
 	if exists {
-		acl, err := inRegion(ctx, s, at.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &at.bucket, Key: &at.key})
-		return err == nil && slices.ContainsFunc(acl.Grants, readableByAll), err
+		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &location.bucket, Key: &location.key})
+		return err == nil && slices.ContainsFunc(acl.Grants, isPublicReadGrant), err
 	}
-	public, err := awsapi.PublicPolicy(inRegion(ctx, s, at.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &at.bucket}))
+	public, err := awsapi.PublicPolicy(callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
 	return !public, err
 }
 
-func readableByAll(g s3types.Grant) bool {
+func isPublicReadGrant(g s3types.Grant) bool {
 	return g.Permission == s3types.PermissionRead && g.Grantee != nil && aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
 }
 
-// read is the text at a path of the topology.
-func (s *stateStore) read(ctx context.Context, ids topology.Bindings, name string) (string, error) {
-	at, err := fileAt(ids, name)
+// readFile returns the content of a state store file. See [resolveStorePath] for the format of name.
+func (s *stateStore) readFile(ctx context.Context, ids topology.Bindings, name string) (string, error) {
+	location, err := resolveStorePath(ids, name)
 	if err != nil {
 		return "", err
 	}
-	text, _, err := s.tagged(ctx, at)
+	text, _, err := s.getObject(ctx, location)
 	return text, err
 }
 
-// tagged is the text of an object, and the entity tag by which lists tell it.
-func (s *stateStore) tagged(ctx context.Context, at object) (text, tag string, err error) {
-	out, err := inRegion(ctx, s, at.bucket, s.api.GetObject, &s3.GetObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)})
+// getObject returns the content and ETag of an object.
+func (s *stateStore) getObject(ctx context.Context, location s3Path) (text, etag string, err error) {
+	out, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObject, &s3.GetObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key)})
 	if err != nil {
 		return "", "", err
 	}
@@ -138,9 +139,10 @@ func (s *stateStore) tagged(ctx context.Context, at object) (text, tag string, e
 	return string(data), aws.ToString(out.ETag), err
 }
 
-// names lists what is in a folder, and in those below. A page is far more than these folders contain.
-func (s *stateStore) names(ctx context.Context, folder object) ([]string, error) {
-	out, err := inRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{Bucket: aws.String(folder.bucket), Prefix: aws.String(folder.key + "/")})
+// listFiles lists a folder recursively, and returns paths relative to it. It reads only the first page of results, which is far
+// more than these folders contain.
+func (s *stateStore) listFiles(ctx context.Context, folder s3Path) ([]string, error) {
+	out, err := callInBucketRegion(ctx, s, folder.bucket, s.api.ListObjectsV2, &s3.ListObjectsV2Input{Bucket: aws.String(folder.bucket), Prefix: aws.String(folder.key + "/")})
 	if err != nil {
 		return nil, err
 	}
@@ -151,45 +153,45 @@ func (s *stateStore) names(ctx context.Context, folder object) ([]string, error)
 	return names, nil
 }
 
-// remove succeeds for what is not there.
-func (s *stateStore) remove(ctx context.Context, at object) error {
-	_, err := inRegion(ctx, s, at.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{Bucket: aws.String(at.bucket), Key: aws.String(at.key)})
+// remove deletes an object. It succeeds if the object does not exist.
+func (s *stateStore) remove(ctx context.Context, location s3Path) error {
+	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.DeleteObject, &s3.DeleteObjectInput{Bucket: aws.String(location.bucket), Key: aws.String(location.key)})
 	return err
 }
 
-// inRegion makes a call in the region of a bucket, which need not be that of the cluster.
-func inRegion[In, Out any](ctx context.Context, s *stateStore, bucket string, call func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In) (*Out, error) {
-	home, err := s.home(ctx, bucket)
+// callInBucketRegion makes an S3 call in the bucket's region, which may differ from the cluster's.
+func callInBucketRegion[In, Out any](ctx context.Context, s *stateStore, bucket string, call func(context.Context, *In, ...func(*s3.Options)) (*Out, error), in *In) (*Out, error) {
+	region, err := s.bucketRegion(ctx, bucket)
 	if err != nil {
 		return nil, err
 	}
-	return call(ctx, in, func(o *s3.Options) { o.Region = home })
+	return call(ctx, in, func(o *s3.Options) { o.Region = region })
 }
 
-// home is the region of a bucket; it is asked for once.
-func (s *stateStore) home(ctx context.Context, bucket string) (home string, err error) {
+// bucketRegion returns the region of a bucket, and caches it.
+func (s *stateStore) bucketRegion(ctx context.Context, bucket string) (region string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.homes[bucket] == "" {
-		s.homes[bucket], err = awsapi.BucketRegion(ctx, s.api, bucket)
+	if s.regions[bucket] == "" {
+		s.regions[bucket], err = awsapi.BucketRegion(ctx, s.api, bucket)
 	}
-	return s.homes[bucket], err
+	return s.regions[bucket], err
 }
 
 // PutObject writes a file at a path below an s3:// URL.
 func (c *Client) PutObject(ctx context.Context, url, name, content string) error {
-	folder, err := objectAt(url)
+	folder, err := parseS3URL(url)
 	if err != nil {
 		return err
 	}
-	return c.BootFiles.store.put(ctx, folder.below(name), content, false)
+	return c.BootFiles.store.put(ctx, folder.join(name), content, false)
 }
 
 // ListObjects lists the files in a folder below an s3:// URL.
 func (c *Client) ListObjects(ctx context.Context, url, name string) ([]string, error) {
-	folder, err := objectAt(url)
+	folder, err := parseS3URL(url)
 	if err != nil {
 		return nil, err
 	}
-	return c.BootFiles.store.names(ctx, folder.below(name))
+	return c.BootFiles.store.listFiles(ctx, folder.join(name))
 }

@@ -9,13 +9,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Files of the state store are bound to their paths.
-func (e env) storeFiles(store *stateStore) row {
+// storeFiles returns the handler for files in the state store. A file's ID is its path.
+func (e env) storeFiles(store *stateStore) kindHandler {
 	write := func(ctx context.Context, t task[topology.StoreFile]) error {
 		if t.want.Pending != "" {
-			return contentUnknown(t.want.Pending)
+			return waitForContent(t.want.Pending)
 		}
-		files, err := keyed(ctx, store, t)
+		files, err := filesWithIPsecKeys(ctx, store, t)
 		if err != nil {
 			return err
 		}
@@ -26,44 +26,45 @@ func (e env) storeFiles(store *stateStore) row {
 		}
 		return nil
 	}
-	return handled(handler[topology.StoreFile]{
-		make: func(ctx context.Context, t task[topology.StoreFile]) (string, error) {
+	return newKindHandler(handler[topology.StoreFile]{
+		create: func(ctx context.Context, t task[topology.StoreFile]) (string, error) {
 			return t.want.Path, write(ctx, t)
 		},
-		fields: []field[topology.StoreFile]{{"*", write, later}},
+		fields: []fieldUpdater[topology.StoreFile]{{"*", write, onChange}},
 		remove: func(ctx context.Context, t task[topology.StoreFile]) error {
-			for _, folder := range untouchable {
+			for _, folder := range protectedFolders {
 				if strings.Contains("/"+t.have.Path, "/"+folder) {
 					return fmt.Errorf("nothing below %s is ever removed", folder)
 				}
 			}
-			at, err := fileAt(t.ids, t.have.Path)
+			location, err := resolveStorePath(t.ids, t.have.Path)
 			if err != nil {
 				return err
 			}
-			return store.remove(ctx, at)
+			return store.remove(ctx, location)
 		},
 	})
 }
 
 func putFile(ctx context.Context, store *stateStore, t task[topology.StoreFile], f topology.BootFile) error {
-	at, err := fileAt(t.ids, f.Path)
+	location, err := resolveStorePath(t.ids, f.Path)
 	if err != nil {
 		return err
 	}
-	if exists := t.have.Path != ""; t.want.Public || exists && published(f.Path) {
-		return store.publish(ctx, at, f.Content, exists)
+	exists := t.have.Path != ""
+	if t.want.Public || (exists && isOIDCDiscoveryDocument(f.Path)) {
+		return store.putPublic(ctx, location, f.Content, exists)
 	}
-	return store.put(ctx, at, f.Content, false)
+	return store.put(ctx, location, f.Content, false)
 }
 
-// keyed are the files of a task as they are written: with Cilium's keys in the place of their stand-in.
-func keyed(ctx context.Context, store *stateStore, t task[topology.StoreFile]) ([]topology.BootFile, error) {
+// filesWithIPsecKeys returns the files to write, with the placeholder for Cilium's IPsec keys replaced by the real keys.
+func filesWithIPsecKeys(ctx context.Context, store *stateStore, t task[topology.StoreFile]) ([]topology.BootFile, error) {
 	files := t.want.Files()
 	if t.want.IPsecAddon == "" {
 		return files, nil
 	}
-	keys, err := store.read(ctx, t.ids, topology.CiliumPassword)
+	keys, err := store.readFile(ctx, t.ids, topology.CiliumPassword)
 	if err == nil {
 		keys, err = kopskeys.IPsec(keys)
 	}
@@ -76,10 +77,10 @@ func keyed(ctx context.Context, store *stateStore, t task[topology.StoreFile]) (
 	return files, nil
 }
 
-// published are the documents by which AWS checks the tokens of service accounts.
-func published(path string) bool {
+// isOIDCDiscoveryDocument reports whether path is one of the documents that AWS reads to verify service account tokens.
+func isOIDCDiscoveryDocument(path string) bool {
 	return strings.HasSuffix(path, "/openid/v1/jwks") || strings.HasSuffix(path, "/.well-known/openid-configuration")
 }
 
-// untouchable have what no plan may remove, whatever it says.
-var untouchable = []string{"backups/", "pki/", "secrets/"}
+// protectedFolders are the folders whose files are never deleted, even if a plan asks for it.
+var protectedFolders = []string{"backups/", "pki/", "secrets/"}

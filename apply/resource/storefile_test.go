@@ -70,7 +70,7 @@ func TestBackupsAndKeysAreNeverRemoved(t *testing.T) {
 	w := simulatedWorld(t, testRegion).withStore(t)
 	for _, path := range []string{"backups/etcd/main/control/etcd-cluster-created", "pki/private/x/keyset.yaml", "secrets/admin", "s3://other/backups/x"} {
 		w.ids[aStoreFile(path, "").Ref()] = path
-		if err := rowsFor(w.env)[topology.KindStoreFile].remove(t.Context(), aStoreFile(path, ""), w.ids); err == nil {
+		if err := kindHandlers(w.env)[topology.KindStoreFile].remove(t.Context(), aStoreFile(path, ""), w.ids); err == nil {
 			t.Errorf("%s was removed", path)
 		}
 	}
@@ -85,7 +85,7 @@ func TestWhatIsNotKnownYetWaits(t *testing.T) {
 	pending.UserData, pending.UserDataPending = "", "the load balancer has no address"
 	file := aStoreFile("config", "")
 	file.Pending = "keys are not made"
-	row := rowsFor(w.env)
+	row := kindHandlers(w.env)
 	_, unmade := row[topology.KindLaunchTemplate].create(t.Context(), pending, w.ids)
 	_, changed := row[topology.KindLaunchTemplate].update(t.Context(), w.change(t, pending), w.ids)
 	_, unwritten := row[topology.KindStoreFile].create(t.Context(), file, w.ids)
@@ -149,7 +149,7 @@ func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
 	for there, want := range map[string]string{"": "new pki/private/kubernetes-ca/keyset.yaml", "kubernetes-ca": "cut off", "ca": "of an old kops"} {
 		t.Run("there is "+cmp.Or(there, "none"), func(t *testing.T) {
 			w := simulatedWorld(t, testRegion).withStore(t)
-			w.env.keys = &keyring{keys: new(maker).Make}
+			w.env.secrets = &secretGenerator{generate: new(maker).Make}
 			secret := topology.StoreSecret{Path: "pki/private/kubernetes-ca/keyset.yaml", Ownership: topology.Owned}
 			if there != "" {
 				w.create(t, aStoreFile("pki/private/"+there+"/keyset.yaml", aKeyset(want)))
@@ -171,7 +171,7 @@ func TestTheCertificatesOfAKeysetArePublished(t *testing.T) {
 }
 
 func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
-	api, at := simulatedWorld(t, testRegion).env.clients.S3, object{"issuer", "openid/v1/jwks"}
+	api, at := simulatedWorld(t, testRegion).env.clients.S3, s3Path{"issuer", "openid/v1/jwks"}
 	_, made := api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &at.bucket})
 	_, opened := api.DeletePublicAccessBlock(t.Context(), &s3.DeletePublicAccessBlockInput{Bucket: &at.bucket})
 	if err := errors.Join(made, opened); err != nil {
@@ -184,7 +184,7 @@ func TestABucketThatTakesNoACLsNeedsAPublicPolicyForAnIssuer(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		err := newStateStore(api).publish(t.Context(), at, "{}", false)
+		err := newStateStore(api).putPublic(t.Context(), at, "{}", false)
 		if (err == nil) != (reader == "*") || err != nil && !strings.Contains(err.Error(), "have a public policy") {
 			t.Errorf("readable by %q: %v", reader, err)
 		}

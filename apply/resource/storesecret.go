@@ -13,18 +13,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Keys makes keysets and secrets as kops does. It gives the content of new ones by their paths in the cluster's folder, and
-// writes nothing.
+// Keys generates keysets and secrets as kops does. It returns their content by path, relative to the cluster's folder, and does
+// not store them.
 type Keys func(ctx context.Context, paths []string) (map[string]string, error)
 
-// Secrets of the state store are bound to their paths. What is there already is never written.
-func (e env) storeSecrets(store *stateStore) row {
-	s := storeSecrets{store, e.keys, e.cluster}
-	return handled(handler[topology.StoreSecret]{
-		make: s.make,
-		fields: []field[topology.StoreSecret]{{"*", func(context.Context, task[topology.StoreSecret]) error {
+// storeSecrets returns the handler for secrets in the state store. A secret's ID is its path. An existing secret is never
+// overwritten or deleted.
+func (e env) storeSecrets(store *stateStore) kindHandler {
+	s := storeSecrets{store, e.secrets, e.cluster}
+	return newKindHandler(handler[topology.StoreSecret]{
+		create: s.create,
+		fields: []fieldUpdater[topology.StoreSecret]{{"*", func(context.Context, task[topology.StoreSecret]) error {
 			return errors.New("a secret of the state store is never changed")
-		}, later}},
+		}, onChange}},
 		remove: func(context.Context, task[topology.StoreSecret]) error {
 			return errors.New("a secret of the state store is never removed")
 		},
@@ -33,111 +34,112 @@ func (e env) storeSecrets(store *stateStore) row {
 
 type storeSecrets struct {
 	store   *stateStore
-	keys    *keyring
+	secrets *secretGenerator
 	cluster string
 }
 
-// make makes a secret unless it is there. A plan shows certificates and opens no private key, so a keyset counts
-// as made when its public half was published.
-func (s storeSecrets) make(ctx context.Context, t task[topology.StoreSecret]) (string, error) {
+// create writes the secret unless it exists, and then writes its public part, if it has one. Plans read only certificates and
+// never private keys, so a keyset counts as created once its public part is written.
+func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) (string, error) {
 	want := t.want
-	at, err := fileAt(t.ids, want.Path)
+	location, err := resolveStorePath(t.ids, want.Path)
 	if err != nil {
 		return "", err
 	}
-	if want.Path != topology.EncryptionConfig { // which an operator creates
-		content, err := s.content(ctx, want, t.ids)
+	if want.Path != topology.EncryptionConfig { // an operator creates the encryption config
+		content, err := s.existingOrNewContent(ctx, want, t.ids)
 		if err != nil {
 			return "", err
 		}
-		if err := s.store.put(ctx, at, content, true); err != nil && !awsapi.AlreadyExists(err) {
+		if err := s.store.put(ctx, location, content, true); err != nil && !awsapi.AlreadyExists(err) {
 			return "", err
 		}
 	}
 	if want.Public() != "" {
-		if err := s.publish(ctx, want, at, t.ids); err != nil {
+		if err := s.writePublicPart(ctx, want, location, t.ids); err != nil {
 			return "", fmt.Errorf("publish the public half of %s: %w", want.Path, err)
 		}
 	}
 	return want.Path, nil
 }
 
-// content is new, unless the store has the keyset, perhaps under an older name: kops, too, goes on with that.
-func (s storeSecrets) content(ctx context.Context, want topology.StoreSecret, ids topology.Bindings) (string, error) {
+// existingOrNewContent returns the content of the keyset if the store already has it, possibly under a legacy name, which kops
+// would also reuse. Otherwise it generates new content.
+func (s storeSecrets) existingOrNewContent(ctx context.Context, want topology.StoreSecret, ids topology.Bindings) (string, error) {
+	if want.Keyset() == "" { // the least-privilege IAM policy allows reading keysets, but no other secrets
+		return s.secrets.takeSecret(ctx, want.Path)
+	}
 	for _, place := range want.Places() {
-		if want.Keyset() == "" { // the least policy opens no other secret
-			break
-		}
-		if content, err := s.store.read(ctx, ids, place); err == nil || !awsapi.NotFound(err) {
+		if content, err := s.store.readFile(ctx, ids, place); err == nil || !awsapi.NotFound(err) {
 			return content, err
 		}
 	}
-	return s.keys.take(ctx, want.Path)
+	return s.secrets.takeSecret(ctx, want.Path)
 }
 
-// publish writes the public half of what counts, whether or not Quorate made it.
-func (s storeSecrets) publish(ctx context.Context, want topology.StoreSecret, at object, ids topology.Bindings) error {
-	folder, err := folderOf(ids)
+// writePublicPart writes the certificates of a keyset, or the digest of another secret, outside the cluster's folder. It reads
+// the secret back from the store, because the stored one may not be the one that Quorate generated.
+func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSecret, location s3Path, ids topology.Bindings) error {
+	folder, err := clusterFolder(ids)
 	if err != nil {
 		return err
 	}
-	content, tag, err := s.store.tagged(ctx, at)
+	content, etag, err := s.store.getObject(ctx, location)
 	if err != nil {
 		return err
 	}
-	public := kopskeys.Public
+	extract := kopskeys.Public
 	if want.Keyset() == "" {
-		public = kopskeys.Digest
+		extract = kopskeys.Digest
 	}
-	half, err := public(content)
+	publicPart, err := extract(content)
 	if err != nil {
 		return err
 	}
-	return s.store.put(ctx, folder.beside(kopskeys.PublicPath(s.cluster, want.Public(), tag)), half, false)
+	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.Public(), etag)), publicPart, false)
 }
 
-// keyring has all secrets of a run made at once, for a program is started to make any; each is forgotten when it
-// is taken.
-type keyring struct {
-	keys Keys
+// secretGenerator generates all secrets of a plan in one batch, because each batch starts an external process. It forgets each
+// secret once it has been taken.
+type secretGenerator struct {
+	generate Keys
 
-	mu     sync.Mutex
-	wanted []string
-	made   map[string]string
-	err    error
+	mu        sync.Mutex
+	pending   []string
+	generated map[string]string
+	err       error
 }
 
-// expect says which secrets a plan makes.
-func (k *keyring) expect(plan diff.Plan) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.wanted = nil
-	k.made = nil
-	k.err = nil
+// newSecretGenerator returns a generator whose first batch contains all secrets that the plan creates.
+func newSecretGenerator(generate Keys, plan diff.Plan) *secretGenerator {
+	g := &secretGenerator{generate: generate}
 	for _, c := range plan.Changes {
 		if c.Ref.Kind == topology.KindStoreSecret && c.Effect == diff.Create {
-			k.wanted = append(k.wanted, c.Ref.Name)
+			g.pending = append(g.pending, c.Ref.Name)
 		}
 	}
+	return g
 }
 
-func (k *keyring) take(ctx context.Context, path string) (string, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.keys == nil {
+// takeSecret returns the content for a new secret, and forgets it. The first call generates the whole batch. A path outside the
+// batch is generated on its own. After a failure, every call returns the same error.
+func (g *secretGenerator) takeSecret(ctx context.Context, path string) (string, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.generate == nil {
 		return "", errors.New("there is nothing here that makes keys")
 	}
-	if k.made[path] == "" && k.err == nil {
-		if !slices.Contains(k.wanted, path) {
-			k.wanted = []string{path}
+	if g.generated[path] == "" && g.err == nil {
+		if !slices.Contains(g.pending, path) {
+			g.pending = []string{path}
 		}
-		k.made, k.err = k.keys(ctx, k.wanted)
-		k.wanted = nil
+		g.generated, g.err = g.generate(ctx, g.pending)
+		g.pending = nil
 	}
-	content := k.made[path]
-	if content == "" && k.err == nil {
+	content := g.generated[path]
+	if content == "" && g.err == nil {
 		return "", fmt.Errorf("there is no way to make %s", path)
 	}
-	delete(k.made, path)
-	return content, k.err
+	delete(g.generated, path)
+	return content, g.err
 }

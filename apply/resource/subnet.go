@@ -17,22 +17,23 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-func (e env) subnets() row {
+// subnets returns the handler for subnets.
+func (e env) subnets() kindHandler {
 	s := subnets{e}
-	return handled(handler[topology.Subnet]{
-		make: s.make, takeUp: s.takeUp, tag: e.tag,
-		fresh: topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
-		// The IPv6 range comes before the attributes that need one.
-		fields: []field[topology.Subnet]{{"ipv6CIDR", s.addIPv6, later}, {"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, always}},
-		remove: calling(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
-		late:   NotKnown("the new subnet or its VPC"), inUse: usedBy("something"),
+	return newKindHandler(handler[topology.Subnet]{
+		create: s.create, adopt: s.adopt, updateTags: e.tagEC2,
+		defaults: topology.Subnet{HostnameType: string(ec2types.HostnameTypeIpName)},
+		// The IPv6 CIDR is added before the attributes that require one.
+		fields:   []fieldUpdater[topology.Subnet]{{"ipv6CIDR", s.addIPv6, onChange}, {"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange}},
+		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
+		notReady: NotShown("the new subnet or its VPC"), inUse: usedBy("something"),
 	})
 }
 
 type subnets struct{ env }
 
-func (s subnets) make(ctx context.Context, t task[topology.Subnet]) (string, error) {
-	ipv6, err := s.ipv6(ctx, t)
+func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, error) {
+	ipv6, err := s.resolveIPv6CIDR(ctx, t)
 	if err != nil {
 		return "", err
 	}
@@ -45,13 +46,13 @@ func (s subnets) make(ctx context.Context, t task[topology.Subnet]) (string, err
 	} else {
 		in.Ipv6Native = aws.Bool(true)
 	}
-	return idFrom(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
+	return callForID(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
 }
 
-// takeUp accepts the subnet that is in the way, if it is the wanted one: two subnets of one range cannot be, so a second
-// call of a lost first one meets a conflict.
-func (s subnets) takeUp(ctx context.Context, t task[topology.Subnet], conflict error) (string, error) {
-	filters := append(s.ours(t.want), awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))), awsapi.Filter("availability-zone", t.want.Zone))
+// adopt returns the ID of the conflicting subnet if it is the desired one. Two subnets cannot share a CIDR, so a retry after a
+// lost response fails with a conflict.
+func (s subnets) adopt(ctx context.Context, t task[topology.Subnet], conflict error) (string, error) {
+	filters := append(s.ownedByNameFilters(t.want), awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))), awsapi.Filter("availability-zone", t.want.Zone))
 	out, err := s.clients.EC2.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{Filters: filters})
 	if err != nil {
 		return "", err
@@ -64,7 +65,7 @@ func (s subnets) takeUp(ctx context.Context, t task[topology.Subnet], conflict e
 	return "", fmt.Errorf("the range %s is taken by another subnet: %w", t.want.CIDR, conflict)
 }
 
-// setAttributes makes a call for each attribute that differs; AWS refuses two in one.
+// setAttributes makes one call for each changed attribute, because AWS accepts only one attribute per call.
 func (s subnets) setAttributes(ctx context.Context, t task[topology.Subnet]) error {
 	flag := func(on bool) *ec2types.AttributeBooleanValue { return &ec2types.AttributeBooleanValue{Value: &on} }
 	want := t.want
@@ -91,7 +92,7 @@ func (s subnets) setAttributes(ctx context.Context, t task[topology.Subnet]) err
 }
 
 func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
-	ipv6, err := s.ipv6(ctx, t)
+	ipv6, err := s.resolveIPv6CIDR(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -102,11 +103,11 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 	return err
 }
 
-// ipv6 is the subnet's IPv6 range; nil for none. "/64#K" is counted in the block that
-// Amazon gave the VPC, which only AWS knows.
-func (s subnets) ipv6(ctx context.Context, t task[topology.Subnet]) (*string, error) {
-	number, counted := strings.CutPrefix(t.want.IPv6CIDR, "/64#")
-	if !counted {
+// resolveIPv6CIDR returns the subnet's IPv6 CIDR, or nil if it has none. The kops notation "/64#N" means the Nth /64 of the
+// VPC's Amazon-provided block, which has to be read from AWS.
+func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (*string, error) {
+	index, isRelative := strings.CutPrefix(t.want.IPv6CIDR, "/64#")
+	if !isRelative {
 		return awsapi.Present(t.want.IPv6CIDR), nil
 	}
 	out, err := s.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: t.idsOf([]topology.Ref{t.want.VPC})})
@@ -114,24 +115,24 @@ func (s subnets) ipv6(ctx context.Context, t task[topology.Subnet]) (*string, er
 		return nil, err
 	}
 	for _, v := range out.Vpcs {
-		if a, ok := amazonBlock(v); ok && a.Ipv6CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated {
-			return nth64(aws.ToString(a.Ipv6CidrBlock), number)
+		if a, ok := findIPv6Block(v); ok && a.Ipv6CidrBlockState.State == ec2types.VpcCidrBlockStateCodeAssociated {
+			return nthSubnet64(aws.ToString(a.Ipv6CidrBlock), index)
 		}
 	}
 	return nil, condition.Wait(NotShown("the VPC's IPv6 block"))
 }
 
-// nth64 is the /64 of a block with the given number, which is hexadecimal.
-func nth64(block, number string) (*string, error) {
+// nthSubnet64 returns the /64 with the given hexadecimal index within an IPv6 block.
+func nthSubnet64(block, hexIndex string) (*string, error) {
 	prefix, err := netip.ParsePrefix(block)
 	if err != nil {
 		return nil, fmt.Errorf("the VPC's IPv6 block: %w", err)
 	}
-	k, err := strconv.ParseUint(number, 16, 64)
-	if err != nil || prefix.Bits() > 64 || k>>(64-prefix.Bits()) != 0 {
-		return nil, fmt.Errorf("%s has no /64 with the number %s", block, number)
+	index, err := strconv.ParseUint(hexIndex, 16, 64)
+	if err != nil || prefix.Bits() > 64 || index>>(64-prefix.Bits()) != 0 {
+		return nil, fmt.Errorf("%s has no /64 with the number %s", block, hexIndex)
 	}
 	address := prefix.Masked().Addr().As16()
-	binary.BigEndian.PutUint64(address[:8], binary.BigEndian.Uint64(address[:8])|k)
+	binary.BigEndian.PutUint64(address[:8], binary.BigEndian.Uint64(address[:8])|index)
 	return aws.String(netip.PrefixFrom(netip.AddrFrom16(address), 64).String()), nil
 }

@@ -106,7 +106,7 @@ func TestSubnetOfTheVPCsIPv6Block(t *testing.T) {
 		{"2001:db8:1234:1a00::/56", "x", ""},
 		{"", "0", ""},
 	} {
-		got, err := nth64(c.block, c.number)
+		got, err := nthSubnet64(c.block, c.number)
 		if aws.ToString(got) != c.want || (err == nil) != (c.want != "") {
 			t.Errorf("nth64(%q, %q) = %q, %v; want %q", c.block, c.number, aws.ToString(got), err, c.want)
 		}
@@ -115,7 +115,7 @@ func TestSubnetOfTheVPCsIPv6Block(t *testing.T) {
 
 func (w *world) subnets(t *testing.T) []ec2types.Subnet {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeSubnets(t.Context(), &ec2.DescribeSubnetsInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeSubnets(t.Context(), &ec2.DescribeSubnetsInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,8 +174,8 @@ func prefixOf(t *testing.T, text string) netip.Prefix {
 // numbered is the range that "/64#K" stands for.
 func (w *world) numbered(t *testing.T, number string) string {
 	t.Helper()
-	block, _ := amazonBlock(w.vpcs(t)[0])
-	got, err := nth64(aws.ToString(block.Ipv6CidrBlock), number[len("/64#"):])
+	block, _ := findIPv6Block(w.vpcs(t)[0])
+	got, err := nthSubnet64(aws.ToString(block.Ipv6CidrBlock), number[len("/64#"):])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,15 +15,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// tagChange is what a change does to the tags of a resource: keys of AWS's own
-// ("aws:…") are never in it.
+// tagChange lists the tags to set on a resource and to remove from it. It never contains reserved keys ("aws:…").
 type tagChange struct {
 	set topology.Tags
-	// drop is sorted; it stays empty for kinds whose extra tags are ignored.
+	// drop lists the keys to remove, sorted. It is empty for kinds whose extra tags are ignored.
 	drop []string
 }
 
-// tagChangeOf reads the fields "tags[KEY]" of a change.
+// tagChangeOf builds a tagChange from the "tags[KEY]" fields of a change.
 func tagChangeOf(change diff.Change) tagChange {
 	result := tagChange{set: topology.Tags{}}
 	wanted := topology.Labels(change.Want)
@@ -43,61 +42,61 @@ func tagChangeOf(change diff.Change) tagChange {
 	return result
 }
 
-// ec2Tagger sets tags and takes them away.
+// ec2Tagger sets and removes the tags of EC2 resources.
 type ec2Tagger interface {
 	CreateTags(context.Context, *ec2.CreateTagsInput, ...func(*ec2.Options)) (*ec2.CreateTagsOutput, error)
 	DeleteTags(context.Context, *ec2.DeleteTagsInput, ...func(*ec2.Options)) (*ec2.DeleteTagsOutput, error)
 }
 
-var tagsLate = NotKnown("the resource")
+var resourceNotPropagated = NotShown("the resource")
 
-// tag is how the handlers of EC2's kinds do it.
-func (e env) tag(ctx context.Context, id string, tags tagChange) error {
-	return setTags(ctx, e.clients.EC2, id, tags)
+// tagEC2 applies a tag change to any EC2 resource.
+func (e env) tagEC2(ctx context.Context, id string, tags tagChange) error {
+	return setEC2Tags(ctx, e.clients.EC2, id, tags)
 }
 
-func setTags(ctx context.Context, api ec2Tagger, id string, tags tagChange) error {
-	gone := &ec2.DeleteTagsInput{Resources: []string{id}}
+func setEC2Tags(ctx context.Context, api ec2Tagger, id string, tags tagChange) error {
+	deleteInput := &ec2.DeleteTagsInput{Resources: []string{id}}
 	for _, key := range tags.drop {
-		gone.Tags = append(gone.Tags, ec2types.Tag{Key: aws.String(key)})
+		deleteInput.Tags = append(deleteInput.Tags, ec2types.Tag{Key: aws.String(key)})
 	}
-	return WaitIfBusy(retag(ctx, tags, api.CreateTags, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)}, api.DeleteTags, gone), tagsLate)
+	return WaitIfBusy(applyTagChange(ctx, tags, api.CreateTags, &ec2.CreateTagsInput{Resources: []string{id}, Tags: awsapi.EC2Tags(tags.set)}, api.DeleteTags, deleteInput), resourceNotPropagated)
 }
 
-// retag makes those of a service's two calls that the change needs.
-func retag[Set, Drop, IsSet, Dropped, Option any](ctx context.Context, tags tagChange,
-	set func(context.Context, *Set, ...func(*Option)) (*IsSet, error), these *Set,
-	drop func(context.Context, *Drop, ...func(*Option)) (*Dropped, error), those *Drop,
+// applyTagChange calls set if there are tags to set, and then drop if there are tags to remove. set and drop are the SDK's tag
+// and untag calls of one service.
+func applyTagChange[SetIn, DropIn, SetOut, DropOut, Option any](ctx context.Context, tags tagChange,
+	set func(context.Context, *SetIn, ...func(*Option)) (*SetOut, error), setInput *SetIn,
+	drop func(context.Context, *DropIn, ...func(*Option)) (*DropOut, error), dropInput *DropIn,
 ) error {
 	if len(tags.set) > 0 {
-		if _, err := set(ctx, these); err != nil {
+		if _, err := set(ctx, setInput); err != nil {
 			return err
 		}
 	}
 	if len(tags.drop) == 0 {
 		return nil
 	}
-	_, err := drop(ctx, those)
+	_, err := drop(ctx, dropInput)
 	return err
 }
 
-// ours finds, among the resources of one kind, the one that the cluster made under
-// the wanted name.
-func (e env) ours(want topology.Resource) []ec2types.Filter {
-	return append(carrying(e.cluster), awsapi.Filter("tag:"+topology.TagName, topology.Labels(want)[topology.TagName]))
+// ownedByNameFilters returns EC2 filters that match the cluster's ownership tag and the Name tag of want.
+func (e env) ownedByNameFilters(want topology.Resource) []ec2types.Filter {
+	return append(ownedFilters(e.cluster), awsapi.Filter("tag:"+topology.TagName, topology.Labels(want)[topology.TagName]))
 }
 
-// carrying finds what carries the cluster's ownership tag.
-func carrying(cluster string) []ec2types.Filter {
+// ownedFilters returns EC2 filters that match the cluster's ownership tag.
+func ownedFilters(cluster string) []ec2types.Filter {
 	return []ec2types.Filter{awsapi.Filter("tag:"+topology.OwnershipTag(cluster), string(topology.Owned))}
 }
 
-// owns reports whether a tag is the one that says "this is the cluster's own".
-func owns(cluster string, key, value *string) bool {
+// isOwnershipTag reports whether the tag marks a resource as owned by the cluster.
+func isOwnershipTag(cluster string, key, value *string) bool {
 	return aws.ToString(key) == topology.OwnershipTag(cluster) && aws.ToString(value) == string(topology.Owned)
 }
 
-// MarkApplied writes [topology.TagApplied] on resources of EC2, given by their ids, in one call. Writing it again is harmless.
+// MarkApplied sets [topology.TagApplied] on the EC2 resources with the given IDs, in one call. It is idempotent.
 func MarkApplied(ctx context.Context, clients awsapi.Clients, ids []string) error {
 	_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: ids, Tags: awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"})})
 	if err != nil {

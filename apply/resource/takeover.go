@@ -17,10 +17,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// nameGrace is how long the old load balancer stays after its names moved: Route 53 tells all of its servers
-// within 60 s, and resolvers may keep what an alias of a load balancer says for another 60 s (its TTL, which
-// Route 53 fixes).
-const nameGrace = 120 * time.Second
+// dnsGracePeriod is how long the old load balancer is kept after DNS records have moved to the new one. Route 53 propagates a
+// change within 60 s, and resolvers may cache a load balancer alias for its fixed TTL of another 60 s.
+const dnsGracePeriod = 120 * time.Second
 
 type takeoverAPI interface {
 	elbTagger
@@ -28,9 +27,9 @@ type takeoverAPI interface {
 	DescribeLoadBalancers(context.Context, *elb.DescribeLoadBalancersInput, ...func(*elb.Options)) (*elb.DescribeLoadBalancersOutput, error)
 }
 
-// Takeovers is the gate in front of every step by which a load balancer takes over the work of something else.
-// It observes AWS anew each time, as the gate of the control plane does. The one thing that it has to remember,
-// since when names lead to the new load balancer, stands in a tag of that one.
+// Takeovers guards the steps that move traffic to a Network Load Balancer, or that delete the Classic one it replaces. Like the
+// quorum gate, it reads AWS on every check. Its only state is the start of the DNS grace period, which it stores in a tag on the
+// new load balancer.
 type Takeovers struct {
 	api      takeoverAPI
 	classics classicelb.DescribeInstanceHealthAPIClient
@@ -38,151 +37,157 @@ type Takeovers struct {
 	ids      func() topology.Bindings
 }
 
-// heir is a load balancer that takes over, and what it takes over from.
-type heir struct {
-	arn     string
-	targets map[topology.Ref]string // ARNs of the target groups of its listeners
-	// old is the AWS name of the Classic load balancer that is there still, or empty.
-	old string
+// replacementLB describes the load balancer that traffic is moving to.
+type replacementLB struct {
+	arn          string
+	targetGroups map[topology.Ref]string // ARNs of the target groups of its listeners
+	// classicName is the AWS name of the Classic load balancer being replaced. It is empty if the plan deletes none.
+	classicName string
 }
 
-// A Takeover is a step that moves clients to a load balancer, with what the gate needs to know of the plan.
+// A Takeover is a step that may move traffic to a load balancer, together with its plan and the desired topology.
 type Takeover struct {
 	Step order.Step
 	Plan diff.Plan
 	Want topology.Topology
 }
 
-// Await returns nil if the step may begin now, or moves no clients.
-func (t Takeovers) Await(ctx context.Context, to Takeover) error {
-	h, ok, err := to.heir(t.ids())
+// Await returns nil if the step moves no traffic or may start now, and otherwise a wait error. The new load balancer must be
+// ready. A step that deletes the old one must also wait for the DNS grace period.
+func (t Takeovers) Await(ctx context.Context, takeover Takeover) error {
+	lb, ok, err := takeover.findReplacement(t.ids())
 	if err != nil || !ok {
 		return err
 	}
-	if err := t.ready(ctx, h); err != nil {
+	if err := t.checkReady(ctx, lb); err != nil {
 		return err
 	}
-	if to.Step.Change.Effect == diff.Delete {
-		return t.grace(ctx, h)
+	if takeover.Step.Change.Effect == diff.Delete {
+		return t.awaitDNSGracePeriod(ctx, lb)
 	}
-	return t.forget(ctx, h)
+	return t.resetGracePeriod(ctx, lb)
 }
 
-// Finish is called after a step that has deleted the old load balancer.
-func (t Takeovers) Finish(ctx context.Context, to Takeover) error {
-	h, ok, err := to.heir(t.ids())
+// Finish removes the grace period tag. Call it after a step has deleted the old load balancer.
+func (t Takeovers) Finish(ctx context.Context, takeover Takeover) error {
+	lb, ok, err := takeover.findReplacement(t.ids())
 	if err != nil || !ok {
 		return err
 	}
-	return t.forget(ctx, h)
+	return t.resetGracePeriod(ctx, lb)
 }
 
-// heir is not ok if no load balancer takes over.
-func (to Takeover) heir(ids topology.Bindings) (h heir, ok bool, err error) {
-	ref := to.Step.Takeover
-	if _, ok = topology.Find[topology.LoadBalancer](to.Want, ref); !ok {
-		return h, false, nil
+// findReplacement returns the load balancer that the step moves traffic to. ok is false if there is none.
+func (takeover Takeover) findReplacement(ids topology.Bindings) (lb replacementLB, ok bool, err error) {
+	ref := takeover.Step.Takeover
+	if _, ok = topology.Find[topology.LoadBalancer](takeover.Want, ref); !ok {
+		return lb, false, nil
 	}
-	if h.arn, err = RequireID(ids, ref); err != nil {
-		return h, true, err
+	if lb.arn, err = RequireID(ids, ref); err != nil {
+		return lb, true, err
 	}
-	h.targets = map[topology.Ref]string{}
-	for _, l := range topology.Of[topology.Listener](to.Want) {
+	lb.targetGroups = map[topology.Ref]string{}
+	for _, l := range topology.Of[topology.Listener](takeover.Want) {
 		if l.LoadBalancer != ref {
 			continue
 		}
-		if h.targets[l.TargetGroup], err = RequireID(ids, l.TargetGroup); err != nil {
-			return h, true, err
+		if lb.targetGroups[l.TargetGroup], err = RequireID(ids, l.TargetGroup); err != nil {
+			return lb, true, err
 		}
 	}
-	for _, c := range to.Plan.Changes {
-		if old, retires := c.Have.(topology.ClassicELB); retires && c.Effect == diff.Delete && old.Name == ref.Name {
-			h.old = old.AWSName
+	for _, c := range takeover.Plan.Changes {
+		if old, isClassic := c.Have.(topology.ClassicELB); isClassic && c.Effect == diff.Delete && old.Name == ref.Name {
+			lb.classicName = old.AWSName
 		}
 	}
-	return h, true, nil
+	return lb, true, nil
 }
 
-// ready waits until the heir can do the work: it is active, and every instance that serves behind the old load
-// balancer is healthy behind each port of the heir. Where there is no old one to compare with, every
-// registered instance must be. An instance that AWS says nothing of is not healthy.
-func (t Takeovers) ready(ctx context.Context, h heir) error {
-	out, err := t.api.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{h.arn}})
+// checkReady returns a wait error unless the new load balancer is active and all its target groups are healthy, as defined by
+// [Takeovers.checkTargetsHealthy].
+func (t Takeovers) checkReady(ctx context.Context, lb replacementLB) error {
+	out, err := t.api.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{lb.arn}})
 	if err != nil {
 		return WaitIfBusy(err, NotShown("the new load balancer"))
 	}
 	if state := out.LoadBalancers[0].State; state == nil || state.Code != elbtypes.LoadBalancerStateEnumActive {
 		return condition.Wait(loadBalancerBusy)
 	}
-	serving, err := t.serving(ctx, h.old)
+	serving, err := t.healthyClassicInstances(ctx, lb.classicName)
 	if err != nil {
 		return err
 	}
-	for _, ref := range topology.SortRefs(slices.Collect(maps.Keys(h.targets))) {
-		if err := t.healthy(ctx, h, ref, serving); err != nil {
+	for _, ref := range topology.SortRefs(slices.Collect(maps.Keys(lb.targetGroups))) {
+		if err := t.checkTargetsHealthy(ctx, lb, ref, serving); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// serving are the instances that the old load balancer sends connections to.
-func (t Takeovers) serving(ctx context.Context, old string) ([]string, error) {
-	if old == "" {
+// healthyClassicInstances returns the sorted IDs of the instances that a Classic load balancer sends traffic to. It returns none
+// if name is empty or the load balancer is gone.
+func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]string, error) {
+	if name == "" {
 		return nil, nil
 	}
-	found, err := classicHealth(ctx, t.classics, old)
+	found, err := classicHealth(ctx, t.classics, name)
 	maps.DeleteFunc(found, func(_ string, state controlplane.TargetState) bool { return state != controlplane.TargetHealthy })
 	return slices.Sorted(maps.Keys(found)), IgnoreNotFound(err, classicBusy)
 }
 
-func (t Takeovers) healthy(ctx context.Context, h heir, ref topology.Ref, serving []string) error {
-	found, err := targetHealth(ctx, t.api, h.targets[ref])
+// checkTargetsHealthy returns a wait error unless the target group has a healthy instance, and every required instance is
+// healthy in it. The required instances are those serving behind the Classic load balancer or, if there is none, all registered
+// instances that are not draining. An instance that AWS does not list counts as unhealthy.
+func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, ref topology.Ref, serving []string) error {
+	found, err := targetHealth(ctx, t.api, lb.targetGroups[ref])
 	if err != nil {
 		return WaitIfBusy(err, NotShown("the new target group"))
 	}
 	healthy := func(id string) bool { return found[id] == controlplane.TargetHealthy }
 	instances := slices.Sorted(maps.Keys(found))
 	needed := serving
-	if h.old == "" {
+	if lb.classicName == "" {
 		needed = slices.DeleteFunc(slices.Clone(instances), func(id string) bool { return found[id] == controlplane.TargetDraining })
 	}
 	if i := slices.IndexFunc(needed, func(id string) bool { return !healthy(id) }); i >= 0 {
-		return condition.Wait(condition.Of(condition.TargetNotHealthy, "instance", needed[i], "balancer", ref))
+		return condition.Wait(condition.Of(condition.TargetNotHealthy, "instance", "instance "+needed[i], "balancer", ref))
 	}
 	if !slices.ContainsFunc(instances, healthy) {
-		return condition.Wait(condition.Of(condition.NoTargetHealthy, "balancer", ref))
+		return condition.Wait(condition.Of(condition.TargetNotHealthy, "instance", "any instance", "balancer", ref))
 	}
 	return nil
 }
 
-// grace waits until no client can still be sent to the old load balancer. The first time it notes the time.
-func (t Takeovers) grace(ctx context.Context, h heir) error {
-	tag, err := elbTag(ctx, t.api, h.arn, topology.TagReplaces)
+// awaitDNSGracePeriod returns a wait error while cached DNS answers may still point to the old load balancer. The first call
+// records the start of the period in a tag on the new one.
+func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) error {
+	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
 	if err != nil {
 		return err
 	}
-	replaces, noted := topology.ParseReplaces(tag)
-	if !noted || replaces.AWSName != h.old {
-		replaces = topology.Replaces{AWSName: h.old, Since: t.now()}
-		if err := setELBTags(ctx, t.api, h.arn, tagChange{set: topology.Tags{topology.TagReplaces: replaces.Tag()}}); err != nil {
+	replaces, recorded := topology.ParseReplaces(tag)
+	if !recorded || replaces.AWSName != lb.classicName {
+		replaces = topology.Replaces{AWSName: lb.classicName, Since: t.now()}
+		if err := setELBTags(ctx, t.api, lb.arn, tagChange{set: topology.Tags{topology.TagReplaces: replaces.Tag()}}); err != nil {
 			return err
 		}
 	}
-	if until := replaces.Since.Add(nameGrace); t.now().Before(until) {
+	if until := replaces.Since.Add(dnsGracePeriod); t.now().Before(until) {
 		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).Lasting(replaces.Since, until))
 	}
 	return nil
 }
 
-// forget removes the note, because names are about to move, or because the old load balancer is gone.
-func (t Takeovers) forget(ctx context.Context, h heir) error {
-	if h.old == "" {
+// resetGracePeriod removes the tag that records the start of the DNS grace period. It is called when records are about to move,
+// and when the old load balancer is gone.
+func (t Takeovers) resetGracePeriod(ctx context.Context, lb replacementLB) error {
+	if lb.classicName == "" {
 		return nil
 	}
-	tag, err := elbTag(ctx, t.api, h.arn, topology.TagReplaces)
+	tag, err := getELBTag(ctx, t.api, lb.arn, topology.TagReplaces)
 	if err != nil || tag == "" {
 		return err
 	}
-	return setELBTags(ctx, t.api, h.arn, tagChange{drop: []string{topology.TagReplaces}})
+	return setELBTags(ctx, t.api, lb.arn, tagChange{drop: []string{topology.TagReplaces}})
 }

@@ -125,27 +125,27 @@ func TestANameMovesOnlyToALoadBalancerThatCanServeAsMany(t *testing.T) {
 		},
 		"one not yet": {
 			pair: pair{state: active, targets: targets{"i-a": healthy, "i-b": initial}, instances: map[string]string{"i-a": inService, "i-b": inService}},
-			want: "instance i-b is not healthy at target-group/tcp-ha-example-com-isubkm yet",
+			want: "target-group/tcp-ha-example-com-isubkm does not report instance i-b as healthy yet",
 		},
 		"one unknown": {
 			pair: pair{state: active, targets: targets{"i-a": healthy}, instances: map[string]string{"i-a": inService, "i-b": inService}},
-			want: "instance i-b is not healthy at target-group/tcp-ha-example-com-isubkm yet",
+			want: "target-group/tcp-ha-example-com-isubkm does not report instance i-b as healthy yet",
 		},
 		"what served nobody before is not waited for": {
 			pair: pair{state: active, targets: targets{"i-a": healthy, "i-b": initial}, instances: map[string]string{"i-a": inService, "i-b": outOfService}},
 		},
 		"nobody served before, nobody does now": {
 			pair: pair{state: active, targets: targets{"i-a": initial}, instances: map[string]string{"i-a": outOfService}},
-			want: "no instance is healthy at target-group/tcp-ha-example-com-isubkm yet",
+			want: "target-group/tcp-ha-example-com-isubkm does not report any instance as healthy yet",
 		},
-		"no instance":     {pair: pair{state: active}, want: "no instance is healthy at target-group/tcp-ha-example-com-isubkm yet"},
+		"no instance":     {pair: pair{state: active}, want: "target-group/tcp-ha-example-com-isubkm does not report any instance as healthy yet"},
 		"removed by hand": {pair: pair{state: active, gone: true, targets: targets{"i-a": healthy}}},
 		"from instances, all": {
 			pair: pair{state: active, targets: targets{"i-a": healthy, "i-c": elbtypes.TargetHealthStateEnumDraining}}, fromName: true,
 		},
 		"from instances, one not yet": {
 			pair: pair{state: active, targets: targets{"i-a": healthy, "i-b": initial}}, fromName: true,
-			want: "instance i-b is not healthy at target-group/tcp-ha-example-com-isubkm yet",
+			want: "target-group/tcp-ha-example-com-isubkm does not report instance i-b as healthy yet",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,38 +12,38 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Target groups are bound to their ARNs.
-func (e env) targetGroups() row {
+// targetGroups returns the handler for target groups. A target group's ID is its ARN.
+func (e env) targetGroups() kindHandler {
 	g := targetGroups{e}
-	return handled(handler[topology.TargetGroup]{
-		make: g.make,
-		// AWS keeps the name unique in a region.
-		takeUp: func(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
+	return newKindHandler(handler[topology.TargetGroup]{
+		create: g.create,
+		// Names are unique within a region.
+		adopt: func(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
 			out, err := e.clients.ELB.DescribeTargetGroups(ctx, &elb.DescribeTargetGroupsInput{Names: []string{t.want.Name}})
 			if err != nil {
 				return "", WaitIfBusy(err, NotShown("the target group"))
 			}
-			return e.takeUpELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
+			return e.adoptELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
 		},
-		fresh: topology.TargetGroup{DeregistrationDelay: newDeregistrationDelay},
-		tag:   e.tagELB,
-		fields: []field[topology.TargetGroup]{
-			{"healthProtocol healthPath healthInterval healthyThreshold unhealthyThreshold", g.setHealthCheck, later},
-			{"deregistrationDelay connectionTermination", g.setAttributes, always},
+		defaults:   topology.TargetGroup{DeregistrationDelay: defaultDeregistrationDelay},
+		updateTags: e.tagELB,
+		fields: []fieldUpdater[topology.TargetGroup]{
+			{"healthProtocol healthPath healthInterval healthyThreshold unhealthyThreshold", g.setHealthCheck, onChange},
+			{"deregistrationDelay connectionTermination", g.setAttributes, onCreateAndChange},
 		},
-		remove: calling(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) { in.TargetGroupArn = &t.id }),
-		late:   vpcNew, inUse: usedBy("a listener"),
+		remove:   sdkCall(e.clients.ELB.DeleteTargetGroup, func(t task[topology.TargetGroup], in *elb.DeleteTargetGroupInput) { in.TargetGroupArn = &t.id }),
+		notReady: vpcNotPropagated, inUse: usedBy("a listener"),
 	})
 }
 
-// newDeregistrationDelay is what a new target group has, in seconds (AWS's default).
-const newDeregistrationDelay = 300
+// defaultDeregistrationDelay is AWS's default for a new target group, in seconds.
+const defaultDeregistrationDelay = 300
 
 type targetGroups struct{ env }
 
-func (g targetGroups) make(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
+func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) (string, error) {
 	want := t.want
-	return idFrom(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
+	return callForID(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
 		Name: &want.Name, VpcId: t.idOf(want.VPC), TargetType: elbtypes.TargetTypeEnumInstance,
 		Port: aws.Int32(int32(want.Port)), Protocol: elbtypes.ProtocolEnum(want.Protocol),
 		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.Present(want.HealthPath),
@@ -54,25 +54,27 @@ func (g targetGroups) make(ctx context.Context, t task[topology.TargetGroup]) (s
 	}, func(out *elb.CreateTargetGroupOutput) *string { return out.TargetGroups[0].TargetGroupArn })
 }
 
-// setHealthCheck sends what differs, and of protocol and path both: AWS judges them together.
+// setHealthCheck sends the changed health check settings. Protocol and path are always sent together, because AWS validates them
+// together.
 func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.TargetGroup]) error {
 	want := t.want
 	have := t.have
 	in := &elb.ModifyTargetGroupInput{
 		TargetGroupArn:             &t.id,
-		HealthCheckIntervalSeconds: unlessSame(want.HealthInterval, have.HealthInterval),
-		HealthyThresholdCount:      unlessSame(want.HealthyThreshold, have.HealthyThreshold),
-		UnhealthyThresholdCount:    unlessSame(want.UnhealthyThreshold, have.UnhealthyThreshold),
+		HealthCheckIntervalSeconds: int32IfChanged(want.HealthInterval, have.HealthInterval),
+		HealthyThresholdCount:      int32IfChanged(want.HealthyThreshold, have.HealthyThreshold),
+		UnhealthyThresholdCount:    int32IfChanged(want.UnhealthyThreshold, have.UnhealthyThreshold),
 	}
 	if want.HealthProtocol != have.HealthProtocol || want.HealthPath != have.HealthPath {
-		in.HealthCheckProtocol, in.HealthCheckPath = elbtypes.ProtocolEnum(want.HealthProtocol), awsapi.Present(want.HealthPath)
+		in.HealthCheckProtocol = elbtypes.ProtocolEnum(want.HealthProtocol)
+		in.HealthCheckPath = awsapi.Present(want.HealthPath)
 	}
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
 	return WaitIfBusy(err, BusyWith("the target group"))
 }
 
-// unlessSame is nil for a number that stays.
-func unlessSame(want, have int) *int32 {
+// int32IfChanged returns a pointer to want, or nil if want equals have.
+func int32IfChanged(want, have int) *int32 {
 	if want == have {
 		return nil
 	}
@@ -92,5 +94,5 @@ func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetG
 		return nil
 	}
 	_, err := g.clients.ELB.ModifyTargetGroupAttributes(ctx, in)
-	return WaitIfBusy(err, NotKnown("the new target group"))
+	return WaitIfBusy(err, NotShown("the new target group"))
 }

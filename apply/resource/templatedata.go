@@ -7,13 +7,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// data is the content of a template version, once all of it is known. Reading it back gives the same digest.
-func (l launchTemplates) data(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
+// templateData returns the content of a launch template version, or a wait error if the user data is not known yet. A version
+// created from it has the same digest as the desired template when it is read back.
+func (l launchTemplates) templateData(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
 	want := t.want
 	if want.UserDataPending != "" {
-		return nil, contentUnknown(want.UserDataPending)
+		return nil, waitForContent(want.UserDataPending)
 	}
-	ami, root, err := imageOf(want, t.ids, l.clients.EC2.Options().Region)
+	ami, root, err := resolveImage(want, t.ids, l.clients.EC2.Options().Region)
 	if err != nil {
 		return nil, err
 	}

@@ -14,26 +14,26 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// tokenWindow is how long a client token is reused. A resource that a user has deleted can be created again afterwards.
+// tokenWindow is how long a client token is reused. After that, a resource that a user has deleted can be created again.
 const tokenWindow = 15 * time.Minute
 
-// tokens derives the client tokens of one cluster at one commit. A token makes it safe for the SDK to retry a request. What
-// keeps a later reconcile from creating a resource again is the creation log; see create.go.
+// clientTokens derives the idempotency tokens of one cluster at one commit. A token makes it safe for the SDK to retry a
+// request. Duplicates in later reconciles are prevented by the creation log instead; see create.go.
 //
-// A token depends on the cluster, the commit, the resource, all parameters of the request, and the [tokenWindow]. It also
-// depends on the ids that earlier tokens produced and that AWS shows as deleted or failed: a NAT gateway stays visible
-// for an hour, and is replaced at once.
-type tokens struct {
+// A token depends on the cluster, the commit, the resource, all request parameters and the current [tokenWindow]. It also
+// depends on the IDs of deleted or failed resources that earlier tokens returned. So a deleted NAT gateway is replaced at once,
+// although it stays visible for an hour.
+type clientTokens struct {
 	cluster, commit string
 	now             func() time.Time
 }
 
-func (e env) tokens() tokens { return tokens{e.cluster, e.commit, e.now} }
+func (e env) clientTokens() clientTokens { return clientTokens{e.cluster, e.commit, e.now} }
 
-// token derives the token for the request that creates ref. what are its parameters without the token, and whatever else
-// tells this creation from others.
-func (t tokens) token(ref topology.Ref, what ...any) (string, error) {
-	content, err := json.Marshal([]any{t.cluster, t.commit, ref, t.now().Truncate(tokenWindow).Unix(), what})
+// derive returns the token for a request that creates ref. params are the request without its token, and anything else that
+// distinguishes this creation from others.
+func (t clientTokens) derive(ref topology.Ref, params ...any) (string, error) {
+	content, err := json.Marshal([]any{t.cluster, t.commit, ref, t.now().Truncate(tokenWindow).Unix(), params})
 	if err != nil {
 		return "", fmt.Errorf("derive a client token: %w", err)
 	}
@@ -41,46 +41,47 @@ func (t tokens) token(ref topology.Ref, what ...any) (string, error) {
 	return hex.EncodeToString(sum[:]), nil // 64 characters, which is EC2's limit
 }
 
-// life is what AWS shows of an id that a creating call answered with.
-type life int
+// liveness is the state of the resource whose ID a create call returned.
+type liveness int
 
 const (
-	// alive is there, or on its way.
-	alive life = iota
-	// dead is shown as deleted: the answer was to an earlier call of the token.
-	dead
-	// unseen is not shown: made just now, or gone without a trace.
-	unseen
+	// resourceLive means that the resource exists or is being created.
+	resourceLive liveness = iota
+	// resourceDead means that the resource has failed, or that the token was used before and its resource is now deleted or
+	// retired.
+	resourceDead
+	// resourceNotVisible means that AWS does not list the resource. It is either very new or already purged.
+	resourceNotVisible
 )
 
-// chain bounds how many dead predecessors are followed in one window.
-const chain = 8
+// maxTokenAttempts limits how many tokens are tried for one creation when each returns a deleted resource.
+const maxTokenAttempts = 8
 
-// make makes ref by a creating call that takes a token. It follows the chain of
-// tokens past the dead, and returns an id together with a [condition.WaitError] if AWS does
-// not show what it answered with.
-func (t tokens) make(ctx context.Context, ref topology.Ref, input any, create func(token string) (string, error), lifeOf func(ctx context.Context, id string) (life, error)) (string, error) {
-	var buried []string
-	for range chain {
-		token, err := t.token(ref, input, buried)
+// createWithToken calls create with a client token, and returns the ID of the resource. If the token returns a resource that has
+// since been deleted, it retries with a new token. If AWS does not show the resource yet, it returns both the ID and a
+// [condition.WaitError].
+func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, input any, create func(token string) (string, error), checkLiveness func(ctx context.Context, id string) (liveness, error)) (string, error) {
+	var deadIDs []string
+	for range maxTokenAttempts {
+		token, err := t.derive(ref, input, deadIDs)
 		if err != nil {
 			return "", err
 		}
 		id, err := create(token)
 		if err != nil {
-			return "", WaitIfBusy(err, NotKnown("all that it needs"))
+			return "", WaitIfBusy(err, NotShown("all that it needs"))
 		}
-		switch state, err := lifeOf(ctx, id); {
-		case err != nil && state == dead:
+		switch state, err := checkLiveness(ctx, id); {
+		case err != nil && state == resourceDead:
 			return "", err
 		case err != nil && !awsapi.NotFound(err):
 			return id, err
-		case state == alive:
+		case state == resourceLive:
 			return id, nil
-		case err != nil, state == unseen:
+		case err != nil, state == resourceNotVisible:
 			return id, condition.Wait(NotShown(id))
 		}
-		buried = append(buried, id)
+		deadIDs = append(deadIDs, id)
 	}
-	return "", condition.Wait(condition.Of(condition.MadeAndDeleted, "ids", strings.Join(buried, ", ")))
+	return "", condition.Wait(condition.Of(condition.RepeatedlyDeleted, "ids", strings.Join(deadIDs, ", ")))
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Volumes hold what nothing else has. No call here deletes or detaches one: how a volume goes when its cluster ends is in
-// retire.go, and a volume of a dead instance is let go of in Instances.go.
-func (e env) volumes() row {
+// volumes returns the handler for etcd volumes. Their data is irreplaceable, so this handler never deletes or detaches one. See
+// volumedeletion.go for deleting a cluster's volumes, and [Instances.Detach] for detaching one from a dead instance.
+func (e env) volumes() kindHandler {
 	v := volumes{e}
-	return handled(handler[topology.Volume]{
-		find: v.find, make: v.make, tag: e.tag,
-		// The tags come first, because AWS makes the second modification of a volume wait for hours.
-		fields: []field[topology.Volume]{{"type sizeGiB iops throughput", v.modify, later}},
-		// No plan asks for it, and this is the second lock on that door.
+	return newKindHandler(handler[topology.Volume]{
+		find: v.findExisting, create: v.create, updateTags: e.tagEC2,
+		// Tags are updated before the volume is modified, because AWS delays a second modification for hours.
+		fields: []fieldUpdater[topology.Volume]{{"type sizeGiB iops throughput", v.modifyVolume, onChange}},
+		// Plans never delete a volume through this handler. The error is a second safeguard.
 		remove: func(context.Context, task[topology.Volume]) error {
 			return errors.New("an etcd volume is deleted only with its cluster")
 		},
@@ -31,48 +31,50 @@ func (e env) volumes() row {
 
 type volumes struct{ env }
 
-// find checks once more before a volume is made: an answer that lacked one must not put an empty one beside it, and a
-// token keeps from that only as long as the commit is the same.
-func (v volumes) find(ctx context.Context, t task[topology.Volume]) ([]string, error) {
-	alive := awsapi.Filter("status", "creating", "available", "in-use")
-	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: append(v.ours(t.want), alive)})
+// findExisting searches for the volume again just before it is created. If a stale read missed it, creating another would put an
+// empty volume next to the real one. The client token prevents that only while the commit stays the same.
+func (v volumes) findExisting(ctx context.Context, t task[topology.Volume]) ([]string, error) {
+	notDeleted := awsapi.Filter("status", "creating", "available", "in-use")
+	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: append(v.ownedByNameFilters(t.want), notDeleted)})
 	if err != nil {
 		return nil, err
 	}
 	return awsapi.Texts(out.Volumes, func(found ec2types.Volume) *string { return found.VolumeId }), nil
 }
 
-func (v volumes) make(ctx context.Context, t task[topology.Volume]) (string, error) {
+func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, error) {
 	want := t.want
 	in := &ec2.CreateVolumeInput{
 		AvailabilityZone: &want.Zone, VolumeType: ec2types.VolumeType(want.Type), Size: aws.Int32(int32(want.SizeGiB)),
 		Iops: awsapi.Positive(want.IOPS), Throughput: awsapi.Positive(want.Throughput), Encrypted: &want.Encrypted, KmsKeyId: awsapi.Present(want.KMSKey),
 		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVolume, want.Tags),
 	}
-	return v.tokens().make(ctx, want.Ref(), in, func(token string) (string, error) {
+	return v.clientTokens().createWithToken(ctx, want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
-		return idFrom(ctx, v.clients.EC2.CreateVolume, in, func(out *ec2.CreateVolumeOutput) *string { return out.VolumeId })
-	}, v.lifeOf)
+		return callForID(ctx, v.clients.EC2.CreateVolume, in, func(out *ec2.CreateVolumeOutput) *string { return out.VolumeId })
+	}, v.checkLiveness)
 }
 
-func (v volumes) lifeOf(ctx context.Context, id string) (life, error) {
+// checkLiveness returns the [liveness] of a volume. A volume in the error state is dead, and also returns an error.
+func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
 	if err != nil || len(out.Volumes) == 0 {
-		return unseen, err
+		return resourceNotVisible, err
 	}
 	if topology.IsRetiredVolume(userTags(out.Volumes[0].Tags)) {
-		return dead, nil // the token was that of the volume which is being replaced
+		return resourceDead, nil // the token returned the old volume that is being replaced
 	}
 	switch out.Volumes[0].State {
 	case ec2types.VolumeStateError:
-		return dead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
+		return resourceDead, fmt.Errorf("AWS could not create volume %s; with encryption this usually means that its key cannot be used", id)
 	case ec2types.VolumeStateDeleting, ec2types.VolumeStateDeleted:
-		return dead, nil
+		return resourceDead, nil
 	}
-	return alive, nil
+	return resourceLive, nil
 }
 
-func (v volumes) modify(ctx context.Context, t task[topology.Volume]) error {
+// modifyVolume sets the volume's type, size, IOPS and throughput. It returns a wait error during AWS's cooldown period.
+func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) error {
 	if err := v.recordMountedSize(ctx, t); err != nil {
 		return err
 	}
@@ -81,12 +83,12 @@ func (v volumes) modify(ctx context.Context, t task[topology.Volume]) error {
 		Iops: awsapi.Positive(t.want.IOPS), Throughput: awsapi.Positive(t.want.Throughput),
 	})
 	if err != nil && awsapi.Busy(err) {
-		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationHours)
+		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !t.change.HasPrefix("tags[")}
 	}
 	return WaitIfBusy(err, NotShown("the volume"))
 }
 
-// modificationHours is how long AWS lets a volume rest between two modifications (EBS user
-// guide, "Requirements for Amazon EBS volume modifications").
-const modificationHours = 6
+// modificationCooldownHours is the time that AWS requires between two modifications of a volume (EBS user guide, "Requirements
+// for Amazon EBS volume modifications").
+const modificationCooldownHours = 6

@@ -57,7 +57,7 @@ func TestVolumeOfAnotherTypeHasNoThroughput(t *testing.T) {
 func TestVolumeIsNeverDeleted(t *testing.T) {
 	inEveryWorld(t, func(t *testing.T, w *world) {
 		w.create(t, aVolume())
-		if err := rowsFor(w.env)[topology.KindVolume].remove(t.Context(), aVolume(), w.ids); err == nil {
+		if err := kindHandlers(w.env)[topology.KindVolume].remove(t.Context(), aVolume(), w.ids); err == nil {
 			t.Error("deleting a volume was not refused")
 		}
 		wantVolume(t, w, aVolume())
@@ -95,7 +95,7 @@ func TestNothingButRetirementCanDeleteVolumes(t *testing.T) {
 
 func wantVolume(t *testing.T, w *world, want topology.Volume) {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeVolumes(t.Context(), &ec2.DescribeVolumesInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// volumeDeleterAPI is the only interface of the product that can remove a volume.
+// volumeDeleterAPI is the only interface in Quorate that can delete a volume.
 type volumeDeleterAPI interface {
 	ec2Tagger
 	DescribeVolumes(context.Context, *ec2.DescribeVolumesInput, ...func(*ec2.Options)) (*ec2.DescribeVolumesOutput, error)
@@ -27,62 +27,62 @@ type volumeDeleterAPI interface {
 	DeleteVolume(context.Context, *ec2.DeleteVolumeInput, ...func(*ec2.Options)) (*ec2.DeleteVolumeOutput, error)
 }
 
-// volumeDeleter removes etcd volumes of a cluster that ends, and leaves a snapshot of each. It
-// goes by what AWS has, one step in a reconcile:
+// volumeDeleter deletes the etcd volumes of a cluster that is being deleted, and leaves a snapshot of each. It keeps its state
+// in AWS, and advances one step per reconcile:
 //
-//  1. A volume seen attached to nothing gets a mark, [topology.TagRetired]. A wanted
-//     volume loses that mark before an instance may write to it again.
-//  2. A snapshot with the same mark is taken of it; so it was taken after.
-//  3. When every volume that the cluster has is in a completed snapshot of its mark, the
-//     volume is removed.
+//  1. A detached volume is marked with a timestamp in [topology.TagRetired]. If the volume is wanted again, the mark is removed
+//     before an instance may write to it.
+//  2. A snapshot is taken with the same mark, which proves that it was taken after the volume was detached.
+//  3. Once every volume of the cluster has a completed snapshot with its mark, the volume is deleted.
 type volumeDeleter struct {
 	api     volumeDeleterAPI
 	cluster string
 	now     func() time.Time
 }
 
-// A proof says that all that is on a volume is in a completed snapshot. Only
-// [volumeDeleter.prove] makes one, and nothing is removed without.
-type proof struct{ volume, snapshot string }
+// A snapshotProof shows that all data on a volume is in a completed snapshot. Only [volumeDeleter.collectProofs] creates one,
+// and no volume is deleted without one.
+type snapshotProof struct{ volume, snapshot string }
 
-func (r volumeDeleter) delete(ctx context.Context, have topology.Volume, ids topology.Bindings) error {
+// advanceDeletion performs the next step for one volume. It returns nil once the volume is deleted, and a wait error until then.
+func (r volumeDeleter) advanceDeletion(ctx context.Context, have topology.Volume, ids topology.Bindings) error {
 	id, err := RequireID(ids, have.Ref())
 	if err != nil {
 		return err
 	}
-	volumes, err := r.volumes(ctx, volumeIDs(ids))
+	volumes, err := r.describeVolumes(ctx, volumeIDs(ids))
 	if err != nil {
 		return err
 	}
-	mine, exists := volumes[id]
+	volume, exists := volumes[id]
 	if !exists {
 		return nil
 	}
-	if err := r.unmark(ctx, mine); err != nil {
+	if err := r.unmarkIfAttached(ctx, volume); err != nil {
 		return err
 	}
-	if err := detached(mine); err != nil {
+	if err := checkDetached(volume); err != nil {
 		return err
 	}
-	if markOf(mine.Tags) == "" {
-		return r.mark(ctx, id)
+	if retiredMark(volume.Tags) == "" {
+		return r.markDetached(ctx, id)
 	}
-	proofs, err := r.prove(ctx, volumes)
+	proofs, err := r.collectProofs(ctx, volumes)
 	if err != nil {
 		return err
 	}
-	if _, proved := proofs[id]; !proved {
-		return r.snapshot(ctx, have, mine)
+	if _, hasProof := proofs[id]; !hasProof {
+		return r.ensureSnapshot(ctx, have, volume)
 	}
 	for other := range volumes {
-		if _, proved := proofs[other]; !proved {
+		if _, hasProof := proofs[other]; !hasProof {
 			return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "the other volumes", "progress", "its own is "+proofs[id].snapshot))
 		}
 	}
-	return r.remove(ctx, proofs[id])
+	return r.deleteVolume(ctx, proofs[id])
 }
 
-// volumeIDs are all volumes of the cluster that were seen.
+// volumeIDs returns the IDs of all observed volumes of the cluster.
 func volumeIDs(ids topology.Bindings) []string {
 	var all []string
 	for _, ref := range slices.SortedFunc(maps.Keys(ids), topology.CompareRefs) {
@@ -93,24 +93,25 @@ func volumeIDs(ids topology.Bindings) []string {
 	return all
 }
 
-// volumes reads them anew, without those that are gone already.
-func (r volumeDeleter) volumes(ctx context.Context, ids []string) (map[string]ec2types.Volume, error) {
+// describeVolumes returns the current state of the volumes, by ID. It omits those that are deleted or being deleted.
+func (r volumeDeleter) describeVolumes(ctx context.Context, ids []string) (map[string]ec2types.Volume, error) {
 	out, err := r.api.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{Filters: []ec2types.Filter{{Name: aws.String("volume-id"), Values: ids}}})
 	if err != nil {
 		return nil, err
 	}
-	there := map[string]ec2types.Volume{}
+	existing := map[string]ec2types.Volume{}
 	for _, v := range out.Volumes {
 		if v.State != ec2types.VolumeStateDeleting && v.State != ec2types.VolumeStateDeleted {
-			there[aws.ToString(v.VolumeId)] = v
+			existing[aws.ToString(v.VolumeId)] = v
 		}
 	}
-	return there, nil
+	return existing, nil
 }
 
-func detached(v ec2types.Volume) error {
-	for _, a := range v.Attachments {
-		return condition.Wait(condition.Of(condition.VolumeAttached, "instance", aws.ToString(a.InstanceId)))
+// checkDetached returns a wait error unless the volume has no attachments and is available.
+func checkDetached(v ec2types.Volume) error {
+	if len(v.Attachments) > 0 {
+		return condition.Wait(condition.Of(condition.StillInUse, "user", "instance "+aws.ToString(v.Attachments[0].InstanceId)))
 	}
 	if v.State != ec2types.VolumeStateAvailable {
 		return condition.Wait(BusyWith("the volume, which is " + string(v.State)))
@@ -118,51 +119,57 @@ func detached(v ec2types.Volume) error {
 	return nil
 }
 
-func markOf(tags []ec2types.Tag) string { return awsapi.TagOf(tags, topology.TagRetired) }
+func retiredMark(tags []ec2types.Tag) string { return awsapi.TagOf(tags, topology.TagRetired) }
 
-func (r volumeDeleter) mark(ctx context.Context, id string) error {
-	err := setTags(ctx, r.api, id, tagChange{set: topology.Tags{topology.TagRetired: r.now().UTC().Format(time.RFC3339Nano)}})
+// markDetached tags the volume with the current time. On success it returns a wait error, so the next reconcile takes the
+// snapshot.
+func (r volumeDeleter) markDetached(ctx context.Context, id string) error {
+	err := setEC2Tags(ctx, r.api, id, tagChange{set: topology.Tags{topology.TagRetired: r.now().UTC().Format(time.RFC3339Nano)}})
 	if err != nil {
 		return err
 	}
 	return condition.Wait(condition.Of(condition.LeftToNext, "why", "it is now detached, and a snapshot is taken next"))
 }
 
-// unmark makes worthless what was taken of a volume that was attached meanwhile.
-func (r volumeDeleter) unmark(ctx context.Context, v ec2types.Volume) error {
-	if len(v.Attachments) == 0 || markOf(v.Tags) == "" {
+// unmarkIfAttached removes the mark from a volume that has been attached again. This invalidates its earlier snapshots.
+func (r volumeDeleter) unmarkIfAttached(ctx context.Context, v ec2types.Volume) error {
+	if len(v.Attachments) == 0 || retiredMark(v.Tags) == "" {
 		return nil
 	}
-	return setTags(ctx, r.api, aws.ToString(v.VolumeId), tagChange{drop: []string{topology.TagRetired}})
+	return setEC2Tags(ctx, r.api, aws.ToString(v.VolumeId), tagChange{drop: []string{topology.TagRetired}})
 }
 
-// prove asks AWS which of the volumes, all read a moment ago, are safe in a snapshot.
-func (r volumeDeleter) prove(ctx context.Context, volumes map[string]ec2types.Volume) (map[string]proof, error) {
-	proofs := map[string]proof{}
-	snapshots, err := r.snapshots(ctx, slices.Sorted(maps.Keys(volumes)))
+// collectProofs returns a proof, by volume ID, for each volume that is detached and has a completed snapshot with the same mark.
+// volumes must have been read just before.
+func (r volumeDeleter) collectProofs(ctx context.Context, volumes map[string]ec2types.Volume) (map[string]snapshotProof, error) {
+	proofs := map[string]snapshotProof{}
+	snapshots, err := r.listMarkedSnapshots(ctx, slices.Sorted(maps.Keys(volumes)))
 	for _, s := range snapshots {
 		v := volumes[aws.ToString(s.VolumeId)]
-		if s.State == ec2types.SnapshotStateCompleted && markOf(v.Tags) != "" && markOf(s.Tags) == markOf(v.Tags) && detached(v) == nil {
-			proofs[*s.VolumeId] = proof{*s.VolumeId, aws.ToString(s.SnapshotId)}
+		mark := retiredMark(v.Tags)
+		hasSameMark := mark != "" && retiredMark(s.Tags) == mark
+		if s.State == ec2types.SnapshotStateCompleted && hasSameMark && checkDetached(v) == nil {
+			proofs[*s.VolumeId] = snapshotProof{*s.VolumeId, aws.ToString(s.SnapshotId)}
 		}
 	}
 	return proofs, err
 }
 
-func (r volumeDeleter) snapshots(ctx context.Context, volumes []string) ([]ec2types.Snapshot, error) {
+func (r volumeDeleter) listMarkedSnapshots(ctx context.Context, volumes []string) ([]ec2types.Snapshot, error) {
 	return awsapi.OwnSnapshots(ctx, r.api, awsapi.Filter("volume-id", volumes...), awsapi.Filter("tag-key", topology.TagRetired))
 }
 
-// snapshot checks the volume's snapshot of its mark, or takes one: CreateSnapshot knows
-// no token, so what a lost answer made is found by its tag.
-func (r volumeDeleter) snapshot(ctx context.Context, have topology.Volume, v ec2types.Volume) error {
+// ensureSnapshot starts a snapshot with the volume's mark unless one exists, and returns a wait error with its progress. It
+// fails if the snapshot failed. CreateSnapshot accepts no client token, so after a lost response the snapshot is found by its
+// mark.
+func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume, v ec2types.Volume) error {
 	id := aws.ToString(v.VolumeId)
-	found, err := r.snapshots(ctx, []string{id})
+	found, err := r.listMarkedSnapshots(ctx, []string{id})
 	if err != nil {
 		return err
 	}
 	for _, s := range found {
-		if markOf(s.Tags) != markOf(v.Tags) {
+		if retiredMark(s.Tags) != retiredMark(v.Tags) {
 			continue
 		}
 		if s.State == ec2types.SnapshotStateError {
@@ -171,8 +178,9 @@ func (r volumeDeleter) snapshot(ctx context.Context, have topology.Volume, v ec2
 		return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "it", "progress", aws.ToString(s.Progress)+" of "+aws.ToString(s.SnapshotId)))
 	}
 	out, err := r.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
-		VolumeId:          aws.String(id),
-		Description:       aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, r.cluster)),
+		VolumeId:    aws.String(id),
+		Description: aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, r.cluster)),
+		// The volume's tags include the mark, and identify the etcd member.
 		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSnapshot, userTags(v.Tags)),
 	})
 	if err != nil {
@@ -181,7 +189,7 @@ func (r volumeDeleter) snapshot(ctx context.Context, have topology.Volume, v ec2
 	return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", "it", "progress", aws.ToString(out.SnapshotId)))
 }
 
-// userTags leaves out the tags that AWS reserves. A snapshot gets those of its volume, which say which member it was.
+// userTags converts EC2 tags to a map, without the keys that AWS reserves.
 func userTags(tags []ec2types.Tag) topology.Tags {
 	kept := topology.Tags{}
 	for _, t := range tags {
@@ -192,7 +200,7 @@ func userTags(tags []ec2types.Tag) topology.Tags {
 	return kept
 }
 
-func (r volumeDeleter) remove(ctx context.Context, p proof) error {
+func (r volumeDeleter) deleteVolume(ctx context.Context, p snapshotProof) error {
 	if p.volume == "" || p.snapshot == "" {
 		return errors.New("an etcd volume is not removed without a completed snapshot of it")
 	}
@@ -200,7 +208,8 @@ func (r volumeDeleter) remove(ctx context.Context, p proof) error {
 	return IgnoreNotFound(err, BusyWith("the volume"))
 }
 
-// DeleteVolume takes an etcd volume of a cluster that is being deleted one step further; see [volumeDeleter].
+// DeleteVolume performs the next step of deleting an etcd volume during cluster deletion; see [volumeDeleter]. It returns a wait
+// error until the volume is deleted.
 func (c *Client) DeleteVolume(ctx context.Context, have topology.Volume) error {
-	return volumeDeleter{c.clients.EC2, c.cluster, c.now}.delete(ctx, have, c.IDs())
+	return volumeDeleter{c.clients.EC2, c.cluster, c.now}.advanceDeletion(ctx, have, c.IDs())
 }

@@ -160,7 +160,7 @@ func (s *shelf) DeleteVolume(_ context.Context, in *ec2.DeleteVolumeInput, _ ...
 func (s *shelf) reconcile(ids topology.Bindings) {
 	r := volumeDeleter{s, testCluster, func() time.Time { return moment.Add(time.Duration(s.clock) * time.Second) }}
 	for _, v := range shelved() {
-		err := r.delete(s.Context(), v, ids)
+		err := r.advanceDeletion(s.Context(), v, ids)
 		if _, waits := errors.AsType[*condition.WaitError](err); err != nil && !waits && !errors.Is(err, errNoAnswer) {
 			s.Errorf("retire %s: %v", v.Ref(), err)
 		}
@@ -242,7 +242,7 @@ func TestASnapshotThatFailedIsForTheOperator(t *testing.T) {
 		s.reconcile(ids)
 	}
 	s.snapshots[0].State, s.snapshots[0].StateMessage = ec2types.SnapshotStateError, aws.String("the key is disabled")
-	err := volumeDeleter{s, testCluster, time.Now}.delete(t.Context(), shelved()[0], ids)
+	err := volumeDeleter{s, testCluster, time.Now}.advanceDeletion(t.Context(), shelved()[0], ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); err == nil || waits || !strings.Contains(err.Error(), "the key is disabled") {
 		t.Errorf("error: %v", err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// recordMountedSize tags the instance that has a volume before the volume grows. Afterwards only that tag says that the
-// instance must be replaced. The size of an earlier growth stays, because the file system still has it.
+// recordMountedSize records a volume's size in a tag on its instance, before the volume grows. Afterwards this tag is the only
+// sign that the instance must be replaced. An existing tag is kept, because the file system still has that earlier size.
 func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume]) error {
 	if t.want.SizeGiB <= t.have.SizeGiB {
 		return nil
@@ -25,37 +25,43 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
 		return WaitIfBusy(err, NotShown("the volume"))
 	}
-	holder := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
+	instanceID := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
 	key := topology.TagMountedSize + t.want.EtcdCluster + "/" + t.want.Member
-	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", holder)}})
-	if err != nil || len(found) > 0 && awsapi.TagOf(found[0].Tags, key) != "" {
+	found, err := awsapi.Instances(ctx, v.clients.EC2, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instanceID)}})
+	if err != nil {
 		return err
 	}
-	return v.tag(ctx, holder, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})
+	if len(found) > 0 && awsapi.TagOf(found[0].Tags, key) != "" {
+		return nil
+	}
+	return v.tagEC2(ctx, instanceID, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})
 }
 
-// AwaitVolumeGrowth waits until a new instance would see the new size of the group's volumes. That is so from the state
-// optimizing on (EBS user guide, "Extend the file system after resizing an Amazon EBS volume").
+// AwaitVolumeGrowth returns a wait error until a new instance would see the new size of the group's volumes. That is the case
+// once a modification reaches the state "optimizing" (EBS user guide, "Extend the file system after resizing an Amazon EBS
+// volume").
 func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
-	for _, m := range change.Old {
-		for _, want := range m.Grown {
+	for _, instance := range change.Old {
+		for _, want := range instance.Grown {
 			id, _ := c.IDs().ID(want.Ref())
 			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)}})
 			if err != nil {
 				return err
 			}
 			have, _ := topology.Find[topology.Volume](observed, want.Ref())
-			forgotten := len(out.VolumesModifications) == 0 && have.SizeGiB >= want.SizeGiB
-			if !forgotten && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool { return isUsable(m, want.SizeGiB) }) {
-				return condition.WaitIdle(condition.Of(condition.VolumeResizing, "volume", want.Ref()))
+			// AWS eventually stops listing a finished modification.
+			resizedLongAgo := len(out.VolumesModifications) == 0 && have.SizeGiB >= want.SizeGiB
+			if !resizedLongAgo && !slices.ContainsFunc(out.VolumesModifications, func(m ec2types.VolumeModification) bool { return isResizeVisible(m, want.SizeGiB) }) {
+				return condition.WaitIdle(condition.Of(condition.StillBusy, "what", "resizing "+want.Ref().String()))
 			}
 		}
 	}
 	return nil
 }
 
-// isUsable also accepts a later modification of another setting, whatever its state.
-func isUsable(m ec2types.VolumeModification, sizeGiB int) bool {
+// isResizeVisible reports whether a modification shows that the volume has at least sizeGiB. A later modification that started
+// from that size also counts, whatever its state.
+func isResizeVisible(m ec2types.VolumeModification, sizeGiB int) bool {
 	applied := m.ModificationState == ec2types.VolumeModificationStateOptimizing || m.ModificationState == ec2types.VolumeModificationStateCompleted
-	return applied && int(aws.ToInt32(m.TargetSize)) >= sizeGiB || int(aws.ToInt32(m.OriginalSize)) >= sizeGiB
+	return (applied && int(aws.ToInt32(m.TargetSize)) >= sizeGiB) || int(aws.ToInt32(m.OriginalSize)) >= sizeGiB
 }

@@ -21,7 +21,7 @@ func TestANewSizeIsUsableFromOptimizingOn(t *testing.T) {
 		{"modifying", 40, 40, true},
 	} {
 		m := ec2types.VolumeModification{ModificationState: c.state, OriginalSize: aws.Int32(c.from), TargetSize: aws.Int32(c.to)}
-		if got := isUsable(m, 40); got != c.usable {
+		if got := isResizeVisible(m, 40); got != c.usable {
 			t.Errorf("%s from %d to %d GiB: usable is %t", c.state, c.from, c.to, got)
 		}
 	}

@@ -14,36 +14,37 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var vpcNew = NotKnown("the new VPC")
+var vpcNotPropagated = NotShown("the new VPC")
 
-func (e env) vpcs() row {
+// vpcs returns the handler for VPCs.
+func (e env) vpcs() kindHandler {
 	v := vpcs{e.clients.EC2}
-	return handled(handler[topology.VPC]{
+	return newKindHandler(handler[topology.VPC]{
 		find: func(ctx context.Context, t task[topology.VPC]) ([]string, error) {
-			out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{Filters: e.ours(t.want)})
+			out, err := v.api.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{Filters: e.ownedByNameFilters(t.want)})
 			if err != nil {
 				return nil, err
 			}
 			return awsapi.Texts(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
 		},
-		make: func(ctx context.Context, t task[topology.VPC]) (string, error) {
-			return idFrom(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
+		create: func(ctx context.Context, t task[topology.VPC]) (string, error) {
+			return callForID(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
 				CidrBlock: aws.String(t.want.CIDR.String()), AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
 				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVpc, t.want.Tags),
 			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
 		},
-		fresh:  topology.VPC{DNSSupport: true},
-		tag:    e.tag,
-		fields: []field[topology.VPC]{{"amazonIPv6", v.addIPv6, later}, {"dnsSupport dnsHostnames", v.setDNS, always}, {"dhcpOptions", v.setDHCPOptions, always}},
-		remove: calling(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
-		late:   vpcNew, inUse: usedBy("something"),
+		defaults:   topology.VPC{DNSSupport: true},
+		updateTags: e.tagEC2,
+		fields:     []fieldUpdater[topology.VPC]{{"amazonIPv6", v.addIPv6, onChange}, {"dnsSupport dnsHostnames", v.setDNS, onCreateAndChange}, {"dhcpOptions", v.setDHCPOptions, onCreateAndChange}},
+		remove:     sdkCall(v.api.DeleteVpc, func(t task[topology.VPC], in *ec2.DeleteVpcInput) { in.VpcId = &t.id }),
+		notReady:   vpcNotPropagated, inUse: usedBy("something"),
 	})
 }
 
 type vpcs struct{ api *ec2.Client }
 
-// setDNS goes from the outside in, or from the inside out: AWS gives host names
-// only where there is DNS support, and takes one attribute in a call.
+// setDNS sets DNS support and DNS hostnames, in separate calls as AWS requires. Hostnames depend on DNS support, so support is
+// enabled first and disabled last.
 func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
 	var calls []ec2.ModifyVpcAttributeInput
 	if t.want.DNSSupport != t.have.DNSSupport {
@@ -63,7 +64,7 @@ func (v vpcs) setDNS(ctx context.Context, t task[topology.VPC]) error {
 	return nil
 }
 
-// addIPv6 checks first whether a block is on its way: AWS would add another one.
+// addIPv6 requests an Amazon-provided IPv6 block, unless the VPC has one or one is being associated. AWS would add a second one.
 func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 	if !t.want.AmazonIPv6 {
 		return errors.New("the IPv6 block of a VPC is never removed, because that would disconnect everything that uses it")
@@ -73,7 +74,7 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 		return err
 	}
 	for _, vpc := range out.Vpcs {
-		if _, ok := amazonBlock(vpc); ok {
+		if _, ok := findIPv6Block(vpc); ok {
 			return nil
 		}
 	}
@@ -81,9 +82,8 @@ func (v vpcs) addIPv6(ctx context.Context, t task[topology.VPC]) error {
 	return err
 }
 
-// amazonBlock is the association of the VPC's IPv6 block, also while AWS is still
-// associating it.
-func amazonBlock(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool) {
+// findIPv6Block returns the VPC's IPv6 block that is associated or being associated, and whether there is one.
+func findIPv6Block(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool) {
 	for _, a := range vpc.Ipv6CidrBlockAssociationSet {
 		if a.Ipv6CidrBlockState == nil {
 			continue
@@ -96,7 +96,7 @@ func amazonBlock(vpc ec2types.Vpc) (ec2types.VpcIpv6CidrBlockAssociation, bool) 
 	return ec2types.VpcIpv6CidrBlockAssociation{}, false
 }
 
-// setDHCPOptions associates the wanted set, or AWS's default one, which a new VPC has.
+// setDHCPOptions associates the desired DHCP option set, or AWS's default set if none is desired. A new VPC has the default set.
 func (v vpcs) setDHCPOptions(ctx context.Context, t task[topology.VPC]) error {
 	if t.want.DHCPOptions == t.have.DHCPOptions {
 		return nil

@@ -77,7 +77,7 @@ func TestTwoVPCsOfOneNameAreNeverChosenFrom(t *testing.T) {
 
 func (w *world) vpcs(t *testing.T) []ec2types.Vpc {
 	t.Helper()
-	out, err := w.env.clients.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{Filters: carrying(testCluster)})
+	out, err := w.env.clients.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{Filters: ownedFilters(testCluster)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +93,7 @@ func wantVPC(t *testing.T, w *world, want topology.VPC) {
 	}
 	vpc := found[0]
 	got := want
-	_, got.AmazonIPv6 = amazonBlock(vpc)
+	_, got.AmazonIPv6 = findIPv6Block(vpc)
 	got.DNSSupport = w.vpcAttribute(t, vpc.VpcId, ec2types.VpcAttributeNameEnableDnsSupport)
 	got.DNSHostnames = w.vpcAttribute(t, vpc.VpcId, ec2types.VpcAttributeNameEnableDnsHostnames)
 	got.Tags = tagsOf(vpc.Tags)

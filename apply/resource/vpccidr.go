@@ -12,27 +12,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Ranges are bound to the ids of their associations.
-func (e env) vpcCIDRs() row {
+// vpcCIDRs returns the handler for a VPC's additional CIDR blocks. A block's ID is the ID of its association.
+func (e env) vpcCIDRs() kindHandler {
 	c := vpcCIDRs{e}
-	return handled(handler[topology.VPCCIDR]{make: c.make, remove: c.remove, late: vpcNew, inUse: usedBy("a subnet")})
+	return newKindHandler(handler[topology.VPCCIDR]{create: c.create, remove: c.remove, notReady: vpcNotPropagated, inUse: usedBy("a subnet")})
 }
 
 type vpcCIDRs struct{ env }
 
-// make lets the VPC remember the range before it adds it, for an association takes
-// no tags: were it the other way round, a range could be left that is not known to be
-// the cluster's. AWS refuses a range that the VPC has, so it checks before it adds.
-func (c vpcCIDRs) make(ctx context.Context, t task[topology.VPCCIDR]) (string, error) {
+// create records the CIDR in a tag on the VPC, and then associates it. An association cannot be tagged, so in the opposite order
+// a crash could leave a CIDR that is not known to belong to the cluster. AWS rejects a CIDR that the VPC already has, so create
+// checks for that first.
+func (c vpcCIDRs) create(ctx context.Context, t task[topology.VPCCIDR]) (string, error) {
 	vpc := aws.ToString(t.idOf(t.want.VPC))
-	if err := c.tag(ctx, vpc, tagChange{set: t.want.Tags}); err != nil {
+	if err := c.tagEC2(ctx, vpc, tagChange{set: t.want.Tags}); err != nil {
 		return "", err
 	}
-	found, err := c.find(ctx, vpc, t.want)
+	found, err := c.findAssociation(ctx, vpc, t.want)
 	if err == nil && found.AssociationId == nil {
 		_, err = c.clients.EC2.AssociateVpcCidrBlock(ctx, &ec2.AssociateVpcCidrBlockInput{VpcId: &vpc, CidrBlock: aws.String(t.want.CIDR.String())})
 		if err == nil {
-			found, err = c.find(ctx, vpc, t.want) // AWS mostly is done by then
+			found, err = c.findAssociation(ctx, vpc, t.want) // the association is usually complete by now
 		}
 	}
 	if err == nil && (found.CidrBlockState == nil || found.CidrBlockState.State != ec2types.VpcCidrBlockStateCodeAssociated) {
@@ -41,9 +41,9 @@ func (c vpcCIDRs) make(ctx context.Context, t task[topology.VPCCIDR]) (string, e
 	return aws.ToString(found.AssociationId), err
 }
 
-// find is the association of the range that is there or on its way; it has no id if
-// there is none.
-func (c vpcCIDRs) find(ctx context.Context, vpc string, want topology.VPCCIDR) (none ec2types.VpcCidrBlockAssociation, err error) {
+// findAssociation returns the CIDR's complete or pending association, or the zero value if there is none. It returns a wait
+// error while the CIDR is being disassociated.
+func (c vpcCIDRs) findAssociation(ctx context.Context, vpc string, want topology.VPCCIDR) (none ec2types.VpcCidrBlockAssociation, err error) {
 	out, err := c.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{vpc}})
 	if err != nil {
 		return none, err
@@ -64,7 +64,7 @@ func (c vpcCIDRs) find(ctx context.Context, vpc string, want topology.VPCCIDR) (
 	return none, nil
 }
 
-// remove makes the VPC forget the range only when it is gone.
+// remove disassociates the CIDR, and only then removes the tag that records it from the VPC.
 func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
 	vpc, err := RequireID(t.ids, t.have.VPC)
 	if err != nil {
@@ -74,5 +74,5 @@ func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
 	if err != nil && !awsapi.NotFound(err) {
 		return err
 	}
-	return c.tag(ctx, vpc, tagChange{drop: []string{topology.VPCCIDRTag(t.have.CIDR)}})
+	return c.tagEC2(ctx, vpc, tagChange{drop: []string{topology.VPCCIDRTag(t.have.CIDR)}})
 }

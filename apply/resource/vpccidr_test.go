@@ -24,7 +24,7 @@ func TestVPCCIDRIsAddedUsedAndTakenAway(t *testing.T) {
 		subnet := aSubnet("a", "10.1.32.0/20")
 		w.create(t, subnet)
 		if w.simulated { // moto lets a range go that a subnet lies in
-			if err := rowsFor(w.env)[want.Ref().Kind].remove(t.Context(), want, w.ids); !isWait(err) {
+			if err := kindHandlers(w.env)[want.Ref().Kind].remove(t.Context(), want, w.ids); !isWait(err) {
 				t.Errorf("with a subnet in the range: %v, want to wait", err)
 			}
 		}

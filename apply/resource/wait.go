@@ -8,25 +8,21 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// BusyWith is the reason to wait while AWS is still changing something.
+// BusyWith returns the reason to wait while AWS is still changing the thing that what describes.
 func BusyWith(what string) condition.Condition {
 	return condition.Of(condition.StillBusy, "what", what)
 }
 
-// NotShown is the reason to wait until a read shows what was just created.
+// NotShown returns the reason to wait until a new resource is visible in AWS's reads, and to other AWS services.
 func NotShown(what string) condition.Condition {
 	return condition.Of(condition.NotShownYet, "what", what)
 }
 
-// NotKnown is the reason to wait until a new resource has propagated to other services.
-func NotKnown(what string) condition.Condition {
-	return condition.Of(condition.NotKnownEverywhere, "what", what)
-}
-
+// usedBy returns the reason to wait with a deletion while something else still uses the resource.
 func usedBy(user string) condition.Condition { return condition.Of(condition.StillInUse, "user", user) }
 
-// RequireID returns the AWS id behind a reference. Everything that a change needs is made
-// before it, so a missing id only needs another observation.
+// RequireID returns the AWS ID for a reference, or a wait error if it is unknown. Dependencies are created before the changes
+// that need them, so a missing ID will appear in a later observation.
 func RequireID(ids topology.Bindings, ref topology.Ref) (string, error) {
 	if id, ok := ids.ID(ref); ok {
 		return id, nil
@@ -34,8 +30,8 @@ func RequireID(ids topology.Bindings, ref topology.Ref) (string, error) {
 	return "", condition.Wait(NotShown(ref.String()))
 }
 
-// allKnown waits for the ids behind references.
-func allKnown(ids topology.Bindings, refs []topology.Ref) error {
+// requireIDs returns a wait error unless the IDs of all references are known.
+func requireIDs(ids topology.Bindings, refs []topology.Ref) error {
 	for _, ref := range refs {
 		if _, err := RequireID(ids, ref); err != nil {
 			return err
@@ -44,9 +40,9 @@ func allKnown(ids topology.Bindings, refs []topology.Ref) error {
 	return nil
 }
 
-// WaitIfBusy turns an error that says "not yet" into a [condition.WaitError] with the
-// reason: something else must end first, or what was made a moment ago is not
-// visible to this call yet.
+// WaitIfBusy turns a "busy" or "not found" error from AWS into a [condition.WaitError] with the given reason. Such an error
+// means that another operation must finish first, or that a new resource is not visible yet. Other errors are returned
+// unchanged.
 func WaitIfBusy(err error, reason condition.Condition) error {
 	if err != nil && (awsapi.Busy(err) || awsapi.NotFound(err)) {
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Refused: true}
@@ -54,8 +50,8 @@ func WaitIfBusy(err error, reason condition.Condition) error {
 	return err
 }
 
-// IgnoreNotFound judges the error of a removing call: what is gone already is no error, and
-// what is still in use waits.
+// IgnoreNotFound interprets the error of a delete call. It returns nil if the resource is already gone, and a wait error with
+// the given reason if the resource is busy or in use.
 func IgnoreNotFound(err error, reason condition.Condition) error {
 	if err != nil && awsapi.NotFound(err) {
 		return nil
@@ -63,8 +59,8 @@ func IgnoreNotFound(err error, reason condition.Condition) error {
 	return WaitIfBusy(err, reason)
 }
 
-// foreignNameError is the error for a name that is taken by something without the cluster's
-// ownership tag, which is never touched.
+// foreignNameError returns the error for a name that is taken by a resource without the cluster's ownership tag. Quorate never
+// changes such a resource.
 func foreignNameError(ref topology.Ref, err error) error {
 	return fmt.Errorf("something named %s already exists without the cluster's ownership tag; remove it or tag it: %w", ref.Name, err)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var poolLeaving = condition.Of(condition.InstancesEnding, "instances", "the instances of the group's warm pool")
+var warmPoolTerminating = condition.Of(condition.InstancesEnding, "instances", "the instances of the group's warm pool")
 
-// putWarmPool makes the pool, or gives it its sizes; nothing happens for a group that
-// wants none. All is said each time, as AWS keeps what a call leaves out.
+// putWarmPool creates or updates the group's warm pool, if it should have one. It sends every setting, because AWS keeps the old
+// value of an omitted one.
 func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	p := t.want.WarmPool
 	if p.IsZero() {
@@ -29,13 +29,15 @@ func (g Groups) putWarmPool(ctx context.Context, t task[topology.AutoScalingGrou
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// removeWarmPool begins to remove the pool, which is gone when its instances are, some
-// reconciles later. It goes before anything else changes: AWS takes no mixed-instances
-// policy beside a pool, and makes no new pool while it ends the old one.
+// removeWarmPool starts deleting an unwanted warm pool, and returns a wait error until the pool is gone. That takes several
+// reconciles, because its instances must terminate first.
+//
+// It runs before the group's other settings change. AWS rejects a mixed instances policy while a warm pool exists, and rejects a
+// new pool while the old one is being deleted.
 func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingGroup]) error {
 	switch {
 	case t.have.WarmPool.Removing:
-		return &condition.WaitError{Reason: poolLeaving}
+		return &condition.WaitError{Reason: warmPoolTerminating}
 	case t.have.WarmPool.IsZero() || !t.want.WarmPool.IsZero():
 		return nil
 	}
@@ -43,10 +45,10 @@ func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingG
 	if err := IgnoreNotFound(err, GroupBusy); err != nil {
 		return err
 	}
-	return &condition.WaitError{Reason: poolLeaving}
+	return &condition.WaitError{Reason: warmPoolTerminating}
 }
 
-// WarmInstances lists the instances that wait in a group's pool now.
+// WarmInstances returns the IDs of the instances that are in the group's warm pool now.
 func (g Groups) WarmInstances(ctx context.Context, group topology.AutoScalingGroup) ([]string, error) {
 	pages := autoscaling.NewDescribeWarmPoolPaginator(g.api, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &group.Name})
 	ids, err := awsapi.All(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []string {

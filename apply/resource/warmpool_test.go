@@ -38,7 +38,7 @@ func TestAWarmPoolIsMadeChangedAndRemoved(t *testing.T) {
 func (w *world) removePool(t *testing.T, want topology.AutoScalingGroup) {
 	t.Helper()
 	c := w.change(t, want)
-	_, err := rowsFor(w.env)[topology.KindAutoScalingGroup].update(t.Context(), c, w.ids)
+	_, err := kindHandlers(w.env)[topology.KindAutoScalingGroup].update(t.Context(), c, w.ids)
 	if _, waits := errors.AsType[*condition.WaitError](err); !waits {
 		t.Fatalf("the pool went at once: %v", err)
 	}

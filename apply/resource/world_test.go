@@ -140,7 +140,7 @@ func (w *world) create(t *testing.T, resources ...topology.Resource) {
 
 func (w *world) tryCreate(t *testing.T, r topology.Resource) error {
 	t.Helper()
-	learned, err := rowsFor(w.env)[r.Ref().Kind].create(t.Context(), r, w.ids)
+	learned, err := kindHandlers(w.env)[r.Ref().Kind].create(t.Context(), r, w.ids)
 	w.learn(learned)
 	w.have[r.Ref()] = r
 	return err
@@ -154,7 +154,7 @@ func (w *world) learn(learned topology.Bindings) {
 func (w *world) update(t *testing.T, want topology.Resource) {
 	t.Helper()
 	change := w.change(t, want)
-	learned, err := rowsFor(w.env)[want.Ref().Kind].update(t.Context(), change, w.ids)
+	learned, err := kindHandlers(w.env)[want.Ref().Kind].update(t.Context(), change, w.ids)
 	w.learn(learned)
 	if err != nil {
 		t.Fatalf("update %s: %v", want.Ref(), err)
@@ -192,7 +192,7 @@ func (w *world) topology(t *testing.T, instead ...topology.Resource) topology.To
 func (w *world) remove(t *testing.T, r topology.Resource) {
 	t.Helper()
 	for range 2 {
-		if err := rowsFor(w.env)[r.Ref().Kind].remove(t.Context(), r, w.ids); err != nil {
+		if err := kindHandlers(w.env)[r.Ref().Kind].remove(t.Context(), r, w.ids); err != nil {
 			t.Fatalf("delete %s: %v", r.Ref(), err)
 		}
 	}

@@ -13,33 +13,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Associations of zones are bound to ZONE/VPC. Another network is another association.
-func (e env) zoneAssociations() row {
+// zoneAssociations returns the handler for associations between the cluster's private hosted zone and a VPC. The ID is "<zone
+// ID>/<VPC ID>". Associations are never updated: a different VPC is a different association.
+func (e env) zoneAssociations() kindHandler {
 	z := zoneAssociations{e}
-	return handled(handler[topology.ZoneAssociation]{
-		make: func(ctx context.Context, t task[topology.ZoneAssociation]) (string, error) {
-			zone, vpc, err := z.ends(t, t.want)
+	return newKindHandler(handler[topology.ZoneAssociation]{
+		create: func(ctx context.Context, t task[topology.ZoneAssociation]) (string, error) {
+			zone, vpc, err := z.zoneAndVPC(t, t.want)
 			if err == nil {
 				_, err = e.clients.Route53.AssociateVPCWithHostedZone(ctx, &route53.AssociateVPCWithHostedZoneInput{HostedZoneId: &zone, VPC: vpc})
 			}
 			return zone + "/" + aws.ToString(vpc.VPCId), err
 		},
-		takeUp: z.takeUp, remove: z.remove,
-		late: NotKnown("the new network"), inUse: BusyWith("the association"),
+		adopt: z.adopt, remove: z.remove,
+		notReady: NotShown("the new network"), inUse: BusyWith("the association"),
 	})
 }
 
 type zoneAssociations struct{ env }
 
-// ends are the zone and the network of an association.
-func (z zoneAssociations) ends(t task[topology.ZoneAssociation], a topology.ZoneAssociation) (zone string, vpc *dnstypes.VPC, err error) {
+// zoneAndVPC returns the hosted zone ID and the VPC of an association.
+func (z zoneAssociations) zoneAndVPC(t task[topology.ZoneAssociation], a topology.ZoneAssociation) (zone string, vpc *dnstypes.VPC, err error) {
 	zone, err = RequireID(t.ids, topology.HostedZoneRef(z.cluster))
 	return zone, &dnstypes.VPC{VPCId: t.idOf(a.VPC), VPCRegion: dnstypes.VPCRegion(z.clients.Route53.Options().Region)}, err
 }
 
-// takeUp tells whether the network sees this zone already, or another of its name.
-func (z zoneAssociations) takeUp(ctx context.Context, t task[topology.ZoneAssociation], conflict error) (string, error) {
-	zone, vpc, err := z.ends(t, t.want)
+// adopt returns the association's ID if the VPC is already associated with this zone. Otherwise the conflict is with another
+// zone of the same name, which is an error.
+func (z zoneAssociations) adopt(ctx context.Context, t task[topology.ZoneAssociation], conflict error) (string, error) {
+	zone, vpc, err := z.zoneAndVPC(t, t.want)
 	if err != nil {
 		return "", err
 	}
@@ -53,10 +55,10 @@ func (z zoneAssociations) takeUp(ctx context.Context, t task[topology.ZoneAssoci
 	return "", fmt.Errorf("the network %s is associated with another private zone of the same name; disassociate it, or choose that zone with dnsZone: %w", *vpc.VPCId, conflict)
 }
 
-// remove leaves the last network of a zone in place, as AWS does not let it go: when
-// the network is deleted, no network sees the zone, which is harmless.
+// remove disassociates the VPC from the zone, unless it is the zone's last VPC, which AWS refuses to remove. That is harmless:
+// once the VPC is deleted, no VPC resolves the zone.
 func (z zoneAssociations) remove(ctx context.Context, t task[topology.ZoneAssociation]) error {
-	zone, vpc, err := z.ends(t, t.have)
+	zone, vpc, err := z.zoneAndVPC(t, t.have)
 	if err != nil {
 		return err
 	}

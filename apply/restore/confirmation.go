@@ -10,23 +10,25 @@ import (
 )
 
 const (
-	// ConfirmationTTL is how long after it was printed the ID of a restore is valid: time for a review, but not for another day's outage.
+	// ConfirmationTTL is how long a restore's confirmation ID is valid after it was printed. That leaves time for a review, but
+	// keeps the ID from confirming a restore in a later outage.
 	ConfirmationTTL = 4 * time.Hour
-	// maxClockSkew is how far the time of an ID may be ahead. Both sides go by AWS's clock, which they know to about a second.
+	// maxClockSkew is how far in the future the time in an ID may be. The issuer and the verifier both use AWS's clock, which
+	// they know to about a second.
 	maxClockSkew = time.Minute
 )
 
-// Quorum is what is known of etcd main.
+// Quorum says whether etcd main has quorum.
 type Quorum int
 
-// The values.
+// The values of Quorum.
 const (
 	QuorumUnknown Quorum = iota
 	QuorumKept
 	QuorumLost
 )
 
-// A Situation is what the confirmation of a restore is tied to.
+// A Situation is the state that a restore's confirmation ID is bound to. A change in it can invalidate the ID.
 type Situation struct {
 	Scope confirm.Scope
 	Log   Log
@@ -41,9 +43,10 @@ type Situation struct {
 
 // A Verdict says whether a restore is confirmed.
 type Verdict struct {
-	// Requests has the confirmed request, or else one for each state that etcd may be in, the outage first.
+	// Requests holds the confirmed request. If there is none, it holds one new request for each state that etcd may be in, with
+	// that for lost quorum first.
 	Requests []confirm.Request
-	// Void says why a given ID no longer counts; empty if there is no such ID.
+	// Void says why a given ID is not valid; empty if there is no invalid ID.
 	Void string
 	// Refusals are to be added to [Log.Refusals].
 	Refusals map[string]condition.Condition
@@ -57,7 +60,8 @@ func (v Verdict) Confirmed() string {
 	return v.Requests[0].ID
 }
 
-// Review checks the given IDs. New IDs carry the time printAt, or a later one if they would be void with that.
+// Review checks whether one of the IDs in the scope confirms the restore. If none does, it returns new IDs. They carry the time
+// printAt, or a later time if that would make them invalid at once.
 func (s Situation) Review(printAt time.Time) Verdict {
 	verdict := Verdict{Refusals: map[string]condition.Condition{}}
 	for _, id := range s.Scope.Given {
@@ -65,15 +69,15 @@ func (s Situation) Review(printAt time.Time) Verdict {
 		if !isRestore {
 			continue
 		}
-		request := s.request(action, at)
+		request := s.newRequest(action, at)
 		if request.ID != id {
 			verdict.Void = "the ID is for another cluster, another backup or other etcd volumes"
 			continue
 		}
 		if at.After(s.Now.Add(maxClockSkew)) {
-			verdict.Refusals[id] = condition.Condition{} // or it would become valid by itself
+			verdict.Refusals[id] = condition.Condition{} // refuse it permanently, or it would become valid once its time is reached
 		}
-		if verdict.Void = s.whyVoid(id, action, at); verdict.Void == "" {
+		if verdict.Void = s.invalidReason(id, action, at); verdict.Void == "" {
 			return Verdict{Requests: []confirm.Request{request}}
 		}
 	}
@@ -83,10 +87,10 @@ func (s Situation) Review(printAt time.Time) Verdict {
 		}
 	}
 	if s.Quorum != QuorumKept {
-		verdict.Requests = append(verdict.Requests, s.request(confirm.Restore, printAt))
+		verdict.Requests = append(verdict.Requests, s.newRequest(confirm.Restore, printAt))
 	}
 	if s.Quorum != QuorumLost {
-		verdict.Requests = append(verdict.Requests, s.request(confirm.Overwrite, printAt))
+		verdict.Requests = append(verdict.Requests, s.newRequest(confirm.Overwrite, printAt))
 	}
 	for i := range verdict.Requests {
 		verdict.Requests[i].Confirmed = false
@@ -94,7 +98,8 @@ func (s Situation) Review(printAt time.Time) Verdict {
 	return verdict
 }
 
-func (s Situation) request(action confirm.Action, at time.Time) confirm.Request {
+// newRequest returns the confirmation request for an action, bound to the backup and the volumes.
+func (s Situation) newRequest(action confirm.Action, at time.Time) confirm.Request {
 	var effect string
 	switch {
 	case action == confirm.Restore && s.Quorum == QuorumUnknown:
@@ -109,8 +114,8 @@ func (s Situation) request(action confirm.Action, at time.Time) confirm.Request 
 	return s.Scope.RequestAt(at, action, effect, s.Backup, s.Volumes)
 }
 
-// whyVoid is empty for an ID that is valid now.
-func (s Situation) whyVoid(id string, action confirm.Action, at time.Time) string {
+// invalidReason returns why an ID is not valid now, or "" if it is valid.
+func (s Situation) invalidReason(id string, action confirm.Action, at time.Time) string {
 	_, refused := s.Log.Refusals[id]
 	switch {
 	case refused, at.After(s.Now.Add(maxClockSkew)):
@@ -131,7 +136,7 @@ func (s Situation) whyVoid(id string, action confirm.Action, at time.Time) strin
 	return ""
 }
 
-// ParseID returns the action and the time of the ID of a restore. isRestore is false for any other text.
+// ParseID returns the action and the time in a restore's confirmation ID. isRestore is false for any other text.
 func ParseID(id string) (action confirm.Action, at time.Time, isRestore bool) {
 	word, _, _ := strings.Cut(id, "-")
 	action = confirm.Action(word)
@@ -139,7 +144,8 @@ func ParseID(id string) (action confirm.Action, at time.Time, isRestore bool) {
 	return action, at, hasTime && (action == confirm.Restore || action == confirm.Overwrite)
 }
 
-// MayRepeat reports whether one of the IDs could confirm a request that was restored before.
+// MayRepeat reports whether one of the IDs is an unexpired restore ID from after the start of the last restore. Only such an ID
+// can confirm the same request again.
 func (l Log) MayRepeat(given []string, now time.Time) bool {
 	return slices.ContainsFunc(given, func(id string) bool {
 		_, at, isRestore := ParseID(id)

@@ -7,11 +7,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Etcd is what is remembered of etcd main between restores.
+// Etcd is the persisted state of etcd main between restores.
 type Etcd struct {
 	// ClusterID is in hexadecimal; empty until etcd has been seen with quorum.
 	ClusterID string `json:"clusterID,omitempty"`
-	// Outage is set while etcd is not seen with quorum. QuorumSeen is the last sighting that was worth a write.
+	// Outage is set while etcd is not seen with quorum. QuorumSeen is a time at which it had quorum. To save writes, it is only
+	// updated at the first probe, when an outage begins or ends, or to invalidate a confirmation ID.
 	Outage     bool      `json:"outage,omitempty"`
 	QuorumSeen time.Time `json:"quorumSeen,omitzero"`
 	// Alert is zero unless the data has changed in a way that no operator has accepted yet.
@@ -27,18 +28,19 @@ type Alert struct {
 	Mismatches int `json:"mismatches,omitempty"`
 }
 
-// A Sighting is one probe of etcd main.
+// A Sighting is the result of one probe of etcd main.
 type Sighting struct {
 	// ClusterID is empty if no majority answered.
 	ClusterID string
 	At        time.Time
 	// QuorumSeen is the last time at which this process saw quorum.
 	QuorumSeen time.Time
-	// Given are the cluster's confirmations.
+	// Given are the confirmation IDs that are set for the cluster.
 	Given []string
 }
 
-// Observe returns the record after a probe. While nothing happens it stays the same, so that nothing is written.
+// Observe returns the state updated with a probe. The result is unchanged unless something relevant has happened, so that
+// routine probes cause no write.
 func (e Etcd) Observe(s Sighting) Etcd {
 	if s.ClusterID == "" {
 		if e.ClusterID != "" && !e.Outage {
@@ -62,7 +64,7 @@ func (e Etcd) Observe(s Sighting) Etcd {
 	return e
 }
 
-// A Membership is how one etcd cluster stands after etcd-manager has restored it.
+// A Membership is the member list of one etcd cluster after etcd-manager has restored it.
 type Membership struct {
 	// Members are sorted by name, as [Restore.Members] returns them.
 	Members []topology.Volume
@@ -70,14 +72,15 @@ type Membership struct {
 	Listed, Healthy []string
 }
 
-// Fence says which members must not go on as they are.
+// Fence returns the members whose nodes must be replaced after a restore, and the volumes that must be retired.
 //
-// The manager with the first name leads the others, and caches the commands when it begins to. Only the one that executes a command
-// drops it. Any other that has led a majority would restore again the next time it leads, so its node is replaced. The first
-// listed member has executed the command, or leads now and would have done so by now. The last members can never lead a majority.
+// The etcd-manager whose name sorts first is the leader. It caches the restore command when it becomes leader, and only the one
+// that executes the command drops it. Any other that has led a majority would restore again the next time it leads, so its node
+// is replaced. The first listed member is kept if it is healthy: it has executed the command, or leads now and would have done
+// so by now. The members that sort last can never lead a majority, and are kept too.
 //
-// A member that is not listed may have the data of an abandoned attempt, and etcd-manager never adds such a member. Its volume is
-// retired, and its node is replaced.
+// A member that is not listed may have the data of an abandoned attempt, and etcd-manager never adds such a member. Its volume
+// is retired, and its node is replaced.
 func (m Membership) Fence() (replace []string, retire []topology.Volume) {
 	mayLead := len(m.Members) - len(m.Members)/2
 	first := slices.IndexFunc(m.Members, func(v topology.Volume) bool { return slices.Contains(m.Listed, v.Member) })

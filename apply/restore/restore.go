@@ -1,7 +1,7 @@
-// Package restore answers one question: which etcd restores has a cluster had, and how far is the current one?
+// Package restore records the etcd restores of a cluster, and validates their confirmations.
 //
-// It holds plain values. apply/operation/restore carries a restore out, and sync/reconcile/restore.go plans and starts it.
-// ADRs 44 and 51 explain the design.
+// It does no I/O. Start with [Log]. apply/operation/restore carries a restore out, and sync/reconcile/restore.go plans and
+// starts it. ADRs 44 and 51 explain the design.
 package restore
 
 import (
@@ -17,11 +17,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Phase is how far a restore is. A restore only ever moves to the next one.
+// A Phase is the stage that a restore has reached. A restore never returns to an earlier phase.
 type Phase string
 
 const (
-	// Queued is a restore that is on record for the holder of the lease. No instance has been terminated yet.
+	// Queued means that the restore is recorded, and waits for the process that holds the cluster's lease. No instance has been
+	// terminated yet.
 	Queued Phase = "Queued"
 	// Canceled removes a queued restore from the log, as if it had never been requested.
 	Canceled Phase = "Canceled"
@@ -37,25 +38,26 @@ const (
 // A Log lists the restores of a cluster, oldest first. All but the last are finished or were superseded.
 type Log struct {
 	Restores []Restore `json:"restores"`
-	// Refusals are the confirmations that are void for good, each with its reason if that needs more than a new ID.
+	// Refusals are the confirmation IDs that are permanently invalid. An ID has a reason if a new ID alone would not help.
 	Refusals map[string]condition.Condition `json:"refusals,omitempty"`
 	Etcd     Etcd                           `json:"etcd,omitzero"`
 }
 
-// A Restore has all that is needed to finish it, so that it needs neither Git nor manifests once it has started.
+// A Restore is the record of one restore. It holds everything needed to finish it, so that a started restore depends on neither
+// Git nor the manifests.
 type Restore struct {
 	// Request is the value of quorate.dev/restore, with single spaces.
 	Request string `json:"request"`
-	// Confirmation is the ID that it was confirmed with, and identifies it.
+	// Confirmation is the ID that confirmed the restore. It also identifies the restore.
 	Confirmation string `json:"confirmation"`
 	Phase        Phase  `json:"phase"`
-	// Started is when the restore was recorded. Stopped and Finished are the ends of the first two phases.
+	// Started is when the restore was recorded. Stopped and Finished are when the phases Stopping and Restoring ended.
 	Started  time.Time `json:"started"`
 	Stopped  time.Time `json:"stopped,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
-	// Backups has one for each etcd cluster, main first.
+	// Backups has one entry for each etcd cluster, main first.
 	Backups []Backup `json:"backups"`
-	// Sample is of the backup of etcd main. It is dropped once the result has been compared with it.
+	// Sample holds keys sampled from the backup of etcd main. It is dropped once the restored data has been compared with it.
 	Sample keysample.Sample `json:"sample,omitempty"`
 	// Groups are the control-plane and API server groups, by name.
 	Groups map[string]Group `json:"groups,omitempty"`
@@ -72,7 +74,7 @@ type Restore struct {
 	Mismatches int    `json:"mismatches,omitempty"`
 }
 
-// A Group is how a group starts again.
+// A Group holds the settings with which an Auto Scaling group is started again after the restore.
 type Group struct {
 	Min     int            `json:"min"`
 	Zones   []string       `json:"zones"`
@@ -81,7 +83,7 @@ type Group struct {
 	SubnetIDs []string `json:"subnetIDs,omitempty"`
 }
 
-// A Fence has the IDs of what [Membership.Fence] takes out of use.
+// A Fence records the IDs of the instances and volumes that [Membership.Fence] selected for removal.
 type Fence struct {
 	At        time.Time               `json:"at"`
 	Instances []string                `json:"instances,omitempty"`
@@ -104,12 +106,12 @@ type Backup struct {
 	EtcdVersion string `json:"etcdVersion"`
 }
 
-// Ref stands for a restore in plans and outcomes.
+// Ref returns the reference that represents a restore in plans and outcomes.
 func Ref(cluster string) topology.Ref {
 	return topology.Ref{Kind: topology.KindEtcdData, Name: cluster}
 }
 
-// Last is the newest restore; zero if there is none.
+// Last returns the newest restore, or the zero Restore.
 func (l Log) Last() Restore {
 	if len(l.Restores) == 0 {
 		return Restore{}
@@ -124,12 +126,13 @@ func (l Log) Has(request string) bool {
 
 // Add appends a restore, unless it is there already.
 func (l *Log) Add(r Restore) {
-	if l.index(r) < 0 {
+	if l.indexOf(r) < 0 {
 		l.Restores = append(l.Restores, r)
 	}
 }
 
-func (l Log) index(r Restore) int {
+// indexOf returns the index of the restore with the same confirmation ID, or -1.
+func (l Log) indexOf(r Restore) int {
 	return slices.IndexFunc(l.Restores, func(other Restore) bool { return other.Confirmation == r.Confirmation })
 }
 
@@ -139,11 +142,12 @@ var (
 	ErrBegun    = errors.New("the restore has begun")
 )
 
-// Advance moves the restore with the same confirmation to the phase of r. It never moves one to an earlier phase, and never
-// changes a fence.
+// Advance moves the restore with the same confirmation to the phase of r. It never moves a restore to an earlier phase. Within a
+// phase it only records a fence, and only once. It returns [ErrCanceled] if the restore is no longer in the log, and [ErrBegun]
+// if r cancels a restore that has left the queue.
 func (l *Log) Advance(r Restore) error {
 	order := []Phase{Queued, Stopping, Restoring, Finished}
-	switch i := l.index(r); {
+	switch i := l.indexOf(r); {
 	case i < 0 && r.Phase != Canceled:
 		return ErrCanceled
 	case i < 0:
@@ -152,7 +156,8 @@ func (l *Log) Advance(r Restore) error {
 	case r.Phase == Canceled:
 		l.Restores = slices.Delete(l.Restores, i, i+1)
 	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):
-		if l.Restores[i] = r; r.Phase == Finished {
+		l.Restores[i] = r
+		if r.Phase == Finished {
 			l.Etcd = r.resultingEtcd()
 		}
 	case l.Restores[i].Phase == Restoring && l.Restores[i].Fence.At.IsZero():
@@ -161,6 +166,7 @@ func (l *Log) Advance(r Restore) error {
 	return nil
 }
 
+// resultingEtcd returns the state of etcd main after the finished restore. It has an alert if sampled keys did not match.
 func (r Restore) resultingEtcd() Etcd {
 	etcd := Etcd{ClusterID: r.ClusterID, QuorumSeen: r.Finished}
 	if r.Mismatches > 0 {
@@ -169,12 +175,13 @@ func (r Restore) resultingEtcd() Etcd {
 	return etcd
 }
 
-// InProgress is false for the zero value.
+// InProgress reports whether the restore is queued or running.
 func (r Restore) InProgress() bool {
 	return r.Phase == Queued || r.Phase == Stopping || r.Phase == Restoring
 }
 
-// Members are the volumes of an etcd cluster, sorted by member name. etcd-manager's leader is the first one that runs.
+// Members returns the volumes of an etcd cluster, sorted by member name. The first running member in that order is
+// etcd-manager's leader.
 func (r Restore) Members(etcd string) []topology.Volume {
 	volumes := slices.DeleteFunc(slices.Clone(r.Volumes), func(v topology.Volume) bool { return v.EtcdCluster != etcd })
 	slices.SortFunc(volumes, func(a, b topology.Volume) int { return cmp.Compare(a.Member, b.Member) })
@@ -198,7 +205,7 @@ func (r Restore) Command(b Backup) string {
 	return string(data)
 }
 
-// Describe reports a finished restore.
+// Describe returns the condition that reports a finished restore.
 func (r Restore) Describe() condition.Condition {
 	main := r.Backups[0]
 	return condition.Of(condition.Restored, "backup", main.Name, "keys", main.Keys, "from", main.Revision, "revision", r.Revision, "took", r.Finished.Sub(r.Started).Round(time.Second))

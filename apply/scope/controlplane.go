@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
+// newControlPlane builds the control-plane run of this scope. In [Advise] mode, the run gets no clients that can write.
 func (s *Scope) newControlPlane() *controlplane.Run {
 	run := &controlplane.Run{
 		Observer: controlplane.Observer{

@@ -13,15 +13,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// UpdateGroup writes the planned settings of a group, and then its template and boot files. A lower maxSize or a shorter
-// maxInstanceLifetime would make AWS terminate instances undrained, so they wait until those are gone.
+// UpdateGroup writes the planned settings of a group, and then its launch template version and boot files. A lower maxSize or
+// a shorter maxInstanceLifetime would make AWS terminate instances without a drain, so these two settings are postponed until
+// the affected instances are gone.
 func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
 	if s.Paused.Code != "" {
-		return nil // what is left to write came with a commit that may not proceed
+		return nil // the remaining changes belong to a commit that may not proceed
 	}
 	c := s.Plan.Change(group.Ref())
 	c.Fields = slices.DeleteFunc(slices.Clone(c.Fields), func(f diff.FieldChange) bool {
-		return f.Path == "max" && len(c.Surplus()) > 0 || f.Path == "maxInstanceLifetime" && len(c.Old) > 0
+		terminatesSurplus := f.Path == "max" && len(c.Surplus()) > 0
+		terminatesOld := f.Path == "maxInstanceLifetime" && len(c.Old) > 0
+		return terminatesSurplus || terminatesOld
 	})
 	if slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return f.Effect == diff.InPlace }) {
 		if err := s.Resources.Update(ctx, c); err != nil {
@@ -34,8 +37,9 @@ func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup
 	return s.Resources.BootFiles.Correct(ctx, c)
 }
 
-// PrepareGroups comes before anything else is done about groups. It removes the marks of halts that have ended, and gives
-// each group the boot files of its template version: its turn may be far away, and until then no instance could boot.
+// PrepareGroups must run before any other work on groups. It removes the halt tags of halts that have ended, and restores the
+// boot files that match each group's launch template version. The boot files cannot wait for the group's step, which may be
+// far off: no instance of the group could boot until then.
 func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repair) {
 	for group := range s.EndedHalts {
 		if err := s.Resources.Groups.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {
@@ -55,8 +59,8 @@ func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repai
 	return repairs
 }
 
-// ReleaseUnused gives back whatever Quorate has suspended, cordoned, tainted or deregistered, and this reconcile has not used.
-// It is called after the last operation, and reports only failures.
+// ReleaseUnused undoes every suspension, cordon, taint and deregistration that Quorate has made and that this reconcile did
+// not need. It is called after the last operation, and returns only failures.
 func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []controlplane.Repair {
 	if ctx.Err() != nil || s.Plan.EndsCluster() && s.Proceeds() {
 		return nil
@@ -64,21 +68,26 @@ func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []control
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
 	defer cancel()
 	err := s.Nodes.ResumeLaunches(ctx)
-	if seen := s.ControlPlane.Seen(); seen != nil && !seen.ReadOnly() {
-		stranded := s.isBehindFailure(report)
-		if stranded {
+	if status := s.ControlPlane.Seen(); status != nil && !status.ReadOnly() {
+		blocked := s.isRolloutBlockedByFailure(report)
+		if blocked {
 			s.ControlPlane.Plan = diff.Plan{}
-			err = errors.Join(err, s.ControlPlane.ReleaseAllBut(ctx, *seen, topology.Ref{}))
+			err = errors.Join(err, s.ControlPlane.ReleaseAllBut(ctx, *status, topology.Ref{}))
 		}
-		err = errors.Join(err, s.Nodes.ReleaseNodes(ctx, stranded || report.Halted, func(m topology.Instance) bool {
-			return !stranded && s.Nodes.IsOld(m) || slices.ContainsFunc(report.Repairs, func(r controlplane.Repair) bool { return r.Group == m.Group })
-		}))
+		isBusy := func(m topology.Instance) bool {
+			if !blocked && s.Nodes.IsOld(m) {
+				return true
+			}
+			return slices.ContainsFunc(report.Repairs, func(r controlplane.Repair) bool { return r.Group == m.Group })
+		}
+		err = errors.Join(err, s.Nodes.ReleaseNodes(ctx, blocked || report.Halted, isBusy))
 	}
 	return controlplane.NotReleased(err)
 }
 
-// isBehindFailure reports that the first step which removes nodes waits behind one that failed. That may last for days.
-func (s *Scope) isBehindFailure(report step.Report) bool {
+// isRolloutBlockedByFailure reports whether a step has failed, and the first step that removes nodes is waiting for an earlier
+// step. That can last for days.
+func (s *Scope) isRolloutBlockedByFailure(report step.Report) bool {
 	first := slices.IndexFunc(report.Outcomes, func(out step.Outcome) bool {
 		c := s.Plan.Change(out.Ref)
 		return out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0

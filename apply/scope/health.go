@@ -13,24 +13,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ObserveHealth compares nodes, pods and checks with the cluster before the rollout. It is called at most once, before any step.
+// ObserveHealth compares nodes, pods and checks with their state before the rollout. It is called at most once, before any
+// step.
 func (s *Scope) ObserveHealth(ctx context.Context) {
-	if s.Config.Nodes == nil && (s.HasControlPlane() || s.Config.Records == nil) { // the keys of a new cluster give access later
+	// A new cluster is tracked even without access to Kubernetes, because its keys will give access later.
+	if s.Config.Nodes == nil && (s.HasControlPlane() || s.Config.Records == nil) {
 		return
 	}
 	s.Health.Observe(ctx, s.ValidationInput())
 }
 
-// ValidationInput is what AWS and the plan contribute to validation.
+// ValidationInput returns the part of the validation input that comes from AWS and from the plan.
 func (s *Scope) ValidationInput() validation.Input {
 	in := validation.Input{
-		Cluster: health.Cluster{At: s.Now(), Instances: s.Instances}, Old: map[string]bool{}, Surplus: map[string]bool{}, Digest: rolloutDigest(s.Want), Retries: len(s.EndedHalts) > 0,
-		Proceeds: s.Proceeds(), Changes: !s.Plan.Empty(), Creates: !s.HasControlPlane() || s.IsStopped(), Bake: s.Checks.Bake,
-		Capacity: capacityDigest(s.Want), Confirmations: s.Confirmations,
-		WantedAddons: diff.AddonHashes(s.Want), StoredAddons: diff.AddonHashes(s.Have),
+		Cluster:       health.Cluster{At: s.Now(), Instances: s.Instances},
+		Old:           map[string]bool{},
+		Surplus:       map[string]bool{},
+		Digest:        rolloutDigest(s.Want),
+		Retries:       len(s.EndedHalts) > 0,
+		Proceeds:      s.Proceeds(),
+		Changes:       !s.Plan.Empty(),
+		Creates:       !s.HasControlPlane() || s.IsStopped(),
+		Bake:          s.Checks.Bake,
+		Capacity:      capacityDigest(s.Want),
+		Confirmations: s.Confirmations,
+		WantedAddons:  diff.AddonHashes(s.Want),
+		StoredAddons:  diff.AddonHashes(s.Have),
 	}
 	if in.Creates {
-		in.StoredAddons = nil // none of them is installed
+		in.StoredAddons = nil // no addon is installed yet
 	}
 	for _, c := range s.Plan.Changes {
 		for _, m := range c.Old {
@@ -38,18 +49,19 @@ func (s *Scope) ValidationInput() validation.Input {
 			in.Surplus[m.ID] = m.Surplus
 		}
 	}
-	turn := map[topology.Ref]int{}
+	stepIndex := map[topology.Ref]int{}
 	for i, next := range s.Steps {
-		turn[next.Change.Ref] = i
+		stepIndex[next.Change.Ref] = i
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](s.Plan.BeforeReplacements(s.Want)) {
-		in.Groups, in.Ignore = append(in.Groups, s.validationGroup(g)), append(in.Ignore, s.Rolling[g.Ref()].IgnoreHealth...)
+		in.Groups = append(in.Groups, s.validationGroup(g))
+		in.Ignore = append(in.Ignore, s.Rolling[g.Ref()].IgnoreHealth...)
 	}
-	slices.SortStableFunc(in.Groups, func(a, b validation.Group) int { return cmp.Compare(turn[a.Ref], turn[b.Ref]) })
+	slices.SortStableFunc(in.Groups, func(a, b validation.Group) int { return cmp.Compare(stepIndex[a.Ref], stepIndex[b.Ref]) })
 	return in
 }
 
-// rolloutDigest stands for what a rollout puts on the cluster: the templates and the addons.
+// rolloutDigest returns a hash of what a rollout installs on the cluster: the launch templates and the addons.
 func rolloutDigest(want topology.Topology) string {
 	sum := sha256.New()
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
@@ -59,7 +71,8 @@ func rolloutDigest(want topology.Topology) string {
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 
-// capacityDigest stands for all that can give pods a place to run.
+// capacityDigest returns a hash of everything that affects where pods can run: the rollout digest, and the sizes and zones of
+// the groups.
 func capacityDigest(want topology.Topology) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, rolloutDigest(want))
@@ -69,6 +82,7 @@ func capacityDigest(want topology.Topology) string {
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 
+// validationGroup describes a desired group for validation, using its observed state and its planned change.
 func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group {
 	ref := want.Ref()
 	have, _ := s.Have.Get(ref)
@@ -76,10 +90,10 @@ func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group
 	change := s.Plan.Change(ref)
 	marks := s.ControlPlane.ReadMarks(ref, s.Marks[ref])
 	settings := s.Rolling[ref]
-	replaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
+	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: s.MinSize(want), Desired: s.Desired[ref], Limit: settings.RecoveryLimit(),
-		Replaces: slices.ContainsFunc(change.Old, replaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
+		Replaces: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
 		Begun:    marks.From.Set(), Halted: marks.Halt.Set(), Parallel: settings.ParallelGroups,
 	}
 }

@@ -20,14 +20,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Input is what one reconcile is about.
+// Input is the observed state, the target and the callbacks of one reconcile.
 type Input struct {
 	Observed
 	Target
 	Hooks
-	// Paused is why nothing more of the plan may begin; zero if it may.
+	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
-	// Approved is the pace of each group in the last manifests that were allowed to proceed.
+	// Approved has the rolling update settings of each group, from the last manifests that were allowed to proceed.
 	Approved map[topology.Ref]topology.RollingUpdate
 }
 
@@ -38,34 +38,35 @@ type Observed struct {
 	Instances []topology.Instance
 	// Desired is the desired capacity of each group.
 	Desired map[topology.Ref]int
-	// Marks are the tags by which the service remembers what it did about a group; see [topology.MarkTags].
+	// Marks are the tags in which Quorate records its progress on each group; see [topology.MarkTags].
 	Marks map[topology.Ref]topology.Tags
-	// RetiredVolumes were those of replaced etcd members.
+	// RetiredVolumes are the volumes of etcd members that have been replaced.
 	RetiredVolumes []topology.RetiredVolume
-	// Created are the recent creations that Have lacks.
+	// Created lists recently created resources that Have does not contain yet.
 	Created creation.Log
-	// Restore is the newest one on record.
+	// Restore is the latest recorded etcd restore.
 	Restore restore.Restore
-	// Stopped says that these manifests, or the last that were allowed to proceed, have the cluster at zero.
+	// Stopped is set if the current manifests, or the last ones that were allowed to proceed, scale the cluster to zero.
 	Stopped bool
 }
 
-// A Target is what a reconcile works towards.
+// A Target is the desired state of a cluster, with the plan and the settings for reaching it.
 type Target struct {
 	Want topology.Topology
 	Plan diff.Plan
-	// Steps are the changes of the plan in the order in which they were shown; nil means that of [order.Steps] by zone.
+	// Steps are the changes of the plan, in the order that reviewers saw. If nil, [order.Steps] orders them by zone.
 	Steps []order.Step
-	// Status is the control plane by which the steps were ordered; nil if it was not observed. It expires like a fresh observation.
+	// Status is the control-plane status that was used to order the steps, or nil if none was observed. It expires like a
+	// fresh observation.
 	Status *controlplane.Status
-	// Rolling is the pace of each group.
+	// Rolling has the rolling update settings of each group.
 	Rolling     map[topology.Ref]topology.RollingUpdate
 	Maintenance controlplane.MaintenancePolicy
-	// Checks are those of the cluster's environment.
+	// Checks are the health checks of the cluster's environment.
 	Checks validation.Checks
-	// Digest stands for what the manifests say.
+	// Digest is a hash of the manifests.
 	Digest string
-	// EndedHalts are the halts that the manifests fix, or whose retry is confirmed, by group.
+	// EndedHalts has, by group, the halts that the manifests fix or whose retry is confirmed.
 	EndedHalts    map[topology.Ref]repair.Mark
 	Confirmations confirm.Scope
 }
@@ -74,67 +75,78 @@ type Target struct {
 type Hooks struct {
 	// ConfirmCommit is called before an irreversible step begins; see [controlplane.Input].
 	ConfirmCommit func(context.Context) error
-	// SaveCreated is [resource.Config.SaveCreated].
+	// SaveCreated stores changes to the log of recent creations; see [resource.Config.SaveCreated].
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	// SaveRestore records the next phase of a restore.
 	SaveRestore func(context.Context, restore.Restore) error
-	// Progress, if set, is told each outcome as it comes.
+	// Progress, if set, is called with each outcome as soon as it is known.
 	Progress func(step.Outcome)
 }
 
-// inFlightTarget is the target while the manifests may not proceed. It wants what AWS has, keeps halts and the approved pace,
-// and forces no drain. A rollout that needs another step or a new size first cannot finish, so its nodes return to service.
+// inFlightTarget returns the target to use while the manifests may not proceed. Its desired state is what AWS already has. It
+// keeps halts and the approved rolling update settings, and forces no drain.
+//
+// It drops rollouts that first need another step or a new group size. They cannot finish, so their nodes return to service.
 func (in Input) inFlightTarget() Target {
 	t := in.Target
 	t.Want = in.Have
 	t.Status = nil
 	t.EndedHalts = nil
 	t.Plan.Changes = slices.DeleteFunc(slices.Clone(in.Plan.Changes), func(c diff.Change) bool {
-		behind := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
-		return c.Effect != diff.Roll || c.Has("min") || c.Stops() || slices.ContainsFunc(in.Steps, behind)
+		if c.Effect != diff.Roll {
+			return true
+		}
+		resizes := c.Has("min") || c.Stops()
+		waitsForOtherStep := func(s order.Step) bool { return s.Change.Ref == c.Ref && len(s.After) > 0 }
+		return resizes || slices.ContainsFunc(in.Steps, waitsForOtherStep)
 	})
 	t.Rolling = map[topology.Ref]topology.RollingUpdate{}
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have) { // also those that the manifests remove
-		t.Rolling[g.Ref()] = in.inFlightPace(g.Ref())
+	for _, g := range topology.Of[topology.AutoScalingGroup](in.Have) { // including groups that the manifests remove
+		t.Rolling[g.Ref()] = in.inFlightSettings(g.Ref())
 	}
 	return t
 }
 
-// inFlightPace is the approved pace, without the permissions that the manifests withdraw.
-func (in Input) inFlightPace(group topology.Ref) topology.RollingUpdate {
+// inFlightSettings returns the approved rolling update settings of a group, without any permission that the new manifests
+// withdraw.
+func (in Input) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	proposed := in.Rolling[group]
-	pace, recorded := in.Approved[group]
+	settings, recorded := in.Approved[group]
 	if !recorded {
-		pace.MaxSurge.N = 1
+		settings.MaxSurge.N = 1
 	}
-	pace.AllowDowntime = pace.AllowDowntime && proposed.AllowDowntime
-	pace.CloudOnly = pace.CloudOnly && proposed.CloudOnly
-	pace.SurgeOnly = pace.SurgeOnly || proposed.SurgeOnly
-	pace.ForceAfter = 0
-	pace.Unmanaged = false
-	pace.ReadyWithin = cmp.Or(repair.Read(in.Marks[group]).From.Limit, pace.RecoveryLimit())
-	return pace
+	settings.AllowDowntime = settings.AllowDowntime && proposed.AllowDowntime
+	settings.CloudOnly = settings.CloudOnly && proposed.CloudOnly
+	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
+	settings.ForceAfter = 0
+	settings.Unmanaged = false
+	settings.ReadyWithin = cmp.Or(repair.Read(in.Marks[group]).From.Limit, settings.RecoveryLimit())
+	return settings
 }
 
-// StaleRead names a resource that Quorate has created and that the plan does not know of; zero if there is none. Such a
-// plan may take references to it for foreign ones, so nothing is removed or replaced on its word.
-func (in Input) StaleRead() condition.Condition { return staleRead(in.Created, in.Target) }
+// StaleRead returns a condition that names a resource which Quorate has created but the plan does not know, or zero if there
+// is none. Such a plan may mistake references to that resource for foreign ones, so it must not remove or replace anything.
+func (in Input) StaleRead() condition.Condition { return findStaleRead(in.Created, in.Target) }
 
-func staleRead(created creation.Log, t Target) condition.Condition {
+func findStaleRead(created creation.Log, t Target) condition.Condition {
 	for _, ref := range slices.SortedFunc(maps.Keys(created), topology.CompareRefs) {
-		e := created[ref]
+		entry := created[ref]
 		_, wanted := t.Want.Get(ref)
-		if e.ID != "" && wanted && (!t.Plan.EndsCluster() || creation.Repeatable(ref.Kind)) {
-			return resource.NotShownUntil(ref, e)
+		if entry.ID == "" || !wanted {
+			continue
+		}
+		if !t.Plan.EndsCluster() || creation.Repeatable(ref.Kind) {
+			return resource.NotShownUntil(ref, entry)
 		}
 	}
 	return condition.Condition{}
 }
 
-// HasControlPlane reports that the cluster is more than about to be created.
+// HasControlPlane reports whether AWS has a control-plane group. It is false for a cluster that is yet to be created.
 func (o Observed) HasControlPlane() bool { return len(topology.ControlPlaneGroups(o.Have)) > 0 }
 
-// IsStopped reports that the cluster is down because manifests asked for it. If a user scaled it to zero, it is broken.
+// IsStopped reports whether the control plane is at zero because the manifests asked for it. A cluster that a user scaled to
+// zero by hand is broken, not stopped.
 func (o Observed) IsStopped() bool {
 	groups := topology.ControlPlaneGroups(o.Have)
 	return o.Stopped && len(groups) > 0 && !slices.ContainsFunc(groups, func(g topology.AutoScalingGroup) bool {

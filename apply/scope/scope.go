@@ -1,7 +1,7 @@
-// Package scope answers: what do the operations of one reconcile share?
+// Package scope holds what the operations of one reconcile share.
 //
-// A [Scope] has the observation, the target, and the clients that change the cluster. [New] decides once whether the
-// target is that of the manifests, or only the end of what is in flight.
+// A [Scope] has the observed state, the target, and the clients that change the cluster. [New] decides once whether the target
+// is the one in the manifests, or only the completion of work in flight.
 package scope
 
 import (
@@ -23,8 +23,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Etcd asks etcd members how they are, and hands leadership over; [etcdclient.Prober] does it over the network. One that is also
-// a [controlplane.Maintainer] is used for maintenance.
+// Etcd probes etcd members and transfers leadership; [etcdclient.Prober] implements it. If an implementation is also a
+// [controlplane.Maintainer], it is used for etcd maintenance.
 type Etcd interface {
 	controlplane.Etcd
 	controlplane.Leadership
@@ -37,7 +37,7 @@ type Kubernetes interface {
 	node.Kubernetes
 }
 
-// RestoreFinisher is [etcdclient.Prober.FinishRestore].
+// RestoreFinisher completes a restore in the main etcd cluster; see [etcdclient.Prober.FinishRestore].
 type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
 
 // Config connects operations to a cluster.
@@ -47,18 +47,18 @@ type Config struct {
 	// Commit is the commit being applied; it goes into the tokens that make
 	// creating calls idempotent.
 	Commit string
-	// Etcd asks the members of the cluster how they are.
+	// Etcd probes the cluster's etcd members.
 	Etcd Etcd
 	// FinishRestore is required to restore etcd.
 	FinishRestore RestoreFinisher
 	// Nodes is the cluster's Kubernetes API. Without it instances are replaced without being drained
 	// first, and count as ready when AWS says so.
 	Nodes Kubernetes
-	// Records is required with Nodes. Without it no replacement begins.
+	// Records stores the record of the latest rollout. It is required if Nodes is set: no replacement starts without it.
 	Records monitor.Records
-	// Keys makes what is in the secrets of the state store. Without it none can be made.
+	// Keys generates the contents of the secrets in the state store. Without it, no secret can be created.
 	Keys resource.Keys
-	// Now is the time; nil means AWS's clock.
+	// Now returns the current time. If nil, AWS's clock is used.
 	Now func() time.Time
 	// CheckPause reads the state store, and is called immediately before each new disruption, from several goroutines.
 	// It returns nil, or a [*condition.WaitError]: with the code [condition.Paused] if the cluster is paused, and with
@@ -66,26 +66,27 @@ type Config struct {
 	CheckPause disruption.PauseCheck
 }
 
-// A Mode says how much of the plan may be carried out.
+// A Mode says how much of the plan may be applied.
 type Mode int
 
 const (
-	// Apply carries out the plan.
+	// Apply applies the plan.
 	Apply Mode = iota
-	// FinishInFlight begins nothing of the plan. It repairs, and brings what was begun to a safe point.
+	// FinishInFlight starts no step of the plan. It repairs the cluster, and brings work that has started to a safe point.
 	FinishInFlight
-	// Advise only reads, to say what would be done.
+	// Advise only reads, in order to report what would be done.
 	Advise
 )
 
-// A Scope lasts for one reconcile.
+// A Scope is the state that the operations share. It lasts for one reconcile.
 type Scope struct {
 	Observed
 	Hooks
-	// Target is that of the manifests, but in [FinishInFlight] mode only what is in flight. Proposed is always the former.
+	// Target is what the operations work towards. In [FinishInFlight] mode it covers only the work in flight.
 	Target
+	// Proposed is the target of the manifests, in every mode.
 	Proposed Target
-	// Paused is why nothing more of the plan may begin.
+	// Paused is the reason why no further step of the plan may start. It is zero if steps may start.
 	Paused condition.Condition
 
 	Config       Config
@@ -93,13 +94,13 @@ type Scope struct {
 	Nodes        *node.Remover
 	ControlPlane *controlplane.Run
 	Health       *monitor.Monitor
-	// Runner is completed by whatever knows the operations.
+	// Runner runs the steps. Package apply sets its Apply and ApplyEarly functions, because only it knows the operations.
 	Runner step.Runner
 
 	mode Mode
 }
 
-// New makes no call.
+// New returns the scope for one reconcile. It makes no API call.
 func New(cfg Config, in Input, mode Mode) *Scope {
 	if cfg.Now == nil {
 		cfg.Now = awsapi.Now
@@ -128,32 +129,33 @@ func New(cfg Config, in Input, mode Mode) *Scope {
 	return s
 }
 
-// Proceeds reports that the plan is carried out.
+// Proceeds reports whether the plan is being applied.
 func (s *Scope) Proceeds() bool { return s.mode == Apply }
 
-// Now is AWS's time.
+// Now returns the current time, by default from AWS's clock.
 func (s *Scope) Now() time.Time { return s.Config.Now() }
 
-// CheckPause is [disruption.PauseCheck.Allow].
+// CheckPause returns nil if a disruption in that phase may go ahead now, and otherwise a [*condition.WaitError].
 func (s *Scope) CheckPause(ctx context.Context, phase disruption.Phase) error {
 	return s.Config.CheckPause.Allow(ctx, phase)
 }
 
-// WithPermits attaches an issuer that observes nothing more before a call.
+// WithPermits returns a context that issues permits for disruptive calls. It checks only the pause before each call, and does
+// not observe the cluster again.
 func (s *Scope) WithPermits(ctx context.Context, by disruption.Issuer, phase disruption.Phase) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return s.Config.CheckPause.Issue(ctx, by, phase, time.Now())
 	})
 }
 
-// RunSteps runs steps of the plan, each by the operation that handles it.
+// RunSteps runs the given steps of the plan. Each step goes to the operation that handles it.
 func (s *Scope) RunSteps(ctx context.Context, steps []order.Step) []step.Outcome {
 	defer s.Resources.FinishCreations(ctx)
 	return s.Runner.Run(ctx, steps)
 }
 
-// AdmitStep returns a wait for a step that may not begin, whichever operation handles it. From a stale observation only
-// creations and changes in place proceed. During a pause only rollouts do, up to their next safe point.
+// AdmitStep returns a [*condition.WaitError] if a step may not start, whichever operation handles it. After a stale read, only
+// creations and in-place updates may start. During a pause only rollouts continue, up to their next safe point.
 func (s *Scope) AdmitStep(c diff.Change) error {
 	needsFreshRead := c.Effect != diff.Create && c.Effect != diff.InPlace && !s.Plan.EndsCluster()
 	if stale := s.StaleRead(); needsFreshRead && stale.Code != "" {
@@ -165,12 +167,14 @@ func (s *Scope) AdmitStep(c diff.Change) error {
 	return nil
 }
 
-// StaleRead is [Input.StaleRead].
-func (s *Scope) StaleRead() condition.Condition { return staleRead(s.Created, s.Target) }
+// StaleRead returns a condition that names a created resource which the plan does not know; see [Input.StaleRead].
+func (s *Scope) StaleRead() condition.Condition { return findStaleRead(s.Created, s.Target) }
 
-// MinSize is how many instances make a wanted group whole. That is AWS's number unless the plan changes it: a schedule may have set it.
+// MinSize returns the minimum number of instances that a desired group must have. It uses the value in AWS unless the plan
+// changes it, because a scheduled action may have set that value.
 func (s *Scope) MinSize(want topology.AutoScalingGroup) int {
-	if have, exists := topology.Find[topology.AutoScalingGroup](s.Have, want.Ref()); exists && !s.Plan.Change(want.Ref()).Has("min") {
+	have, exists := topology.Find[topology.AutoScalingGroup](s.Have, want.Ref())
+	if exists && !s.Plan.Change(want.Ref()).Has("min") {
 		return have.Min
 	}
 	return want.Min

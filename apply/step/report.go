@@ -19,74 +19,74 @@ import (
 type State string
 
 const (
-	// Done is finished: AWS has what was wanted.
+	// Done means that the step is finished: AWS has the desired state.
 	Done State = "done"
-	// Waiting is not finished yet, for a reason that time repairs: a gate, AWS
-	// settling, or a step that it stands behind.
+	// Waiting means that the step is not finished, and that a later reconcile continues it. It waits for a gate, for AWS, or
+	// for an earlier step.
 	Waiting State = "waiting"
-	// Failed needs a person: AWS refused, or did not answer.
+	// Failed means that AWS rejected a call or did not answer. An operator may have to act.
 	Failed State = "failed"
 )
 
-// An Outcome is the end of one step in one reconcile.
+// An Outcome is the result of one step in one reconcile.
 type Outcome struct {
 	Ref    topology.Ref
 	Effect diff.Effect
 	State  State
-	// Reason is there for everything that is not done.
+	// Reason says why the step is not done.
 	Reason condition.Condition
-	// Behind is set if the step did not get its turn, because an earlier step is not done. See also [order.Step.Early].
+	// Behind is the unfinished earlier step that kept this one from running, if any. See also [order.Step.Early].
 	Behind topology.Ref
-	// Verdict is the gate's answer for steps that asked it.
+	// Verdict is the quorum gate's answer, or nil if the step did not ask the gate.
 	Verdict *quorum.Verdict
-	// Zone is set if the step takes control-plane instances of that zone out.
+	// Zone is set if the step takes control-plane instances in that zone out of service.
 	Zone string
 	// Acted reports that the step changed something in this reconcile.
 	Acted bool
 	Err   error
 	Began time.Time // zero if the step never began
 	Took  time.Duration
-	// Requests could change something: the first few, and how many there were.
+	// Requests are the first few mutating AWS requests of the step. RequestCount counts all of them.
 	Requests     []Request
 	RequestCount int
 }
 
-// Refused reports whether the gate said no, as opposed to not yet.
+// Refused reports whether the quorum gate refused the step outright, rather than telling it to wait.
 func (o Outcome) Refused() bool { return o.Verdict != nil && o.Verdict.Answer == quorum.Refuse }
 
-// A Request is one request to AWS that could change something.
+// A Request is one mutating request to AWS.
 type Request = awsapi.Request
 
-// A Report is all that one reconcile did.
+// A Report describes everything that one reconcile did.
 type Report struct {
-	// Repairs are what was wrong with groups before the first step, and what was done about it.
+	// Repairs lists the problems that groups had before the first step, and what was done about each.
 	Repairs []controlplane.Repair
 	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
 	Maintenance controlplane.Maintenance
-	// Halted means that a roll halted: nothing rolls until an author fixes it or confirms a retry. Superseded means that the
-	// author has, and that the new manifests may not proceed yet.
-	Halted, Superseded bool
-	// Recovering means that a restore is in progress, or that the plan is refused and a roll or repair from before has not come to a
-	// safe point yet.
+	// Halted means that a rollout has halted. No group rolls until an author commits a fix or confirms a retry.
+	Halted bool
+	// Superseded means that an author has committed a fix or confirmed a retry, but the new manifests may not proceed yet.
+	Superseded bool
+	// Recovering means that a restore is in progress, or that the plan is refused while an earlier rollout or repair has not
+	// reached a safe point yet.
 	Recovering bool
-	// Paused is why nothing of the plan was begun; empty if it was.
+	// Paused is the reason why no step of the plan was started. It is zero if steps could start.
 	Paused   condition.Condition
 	Outcomes []Outcome
-	// Etcd says of each etcd cluster whether it stands as it was found before the first step, with its
-	// margin; empty if etcd was not asked.
+	// Etcd has the quorum and the margin of each etcd cluster before the first step. It is empty if etcd was not probed.
 	Etcd []quorum.Verdict
-	// Status is how the control plane was before the first step; nil if it could not be observed, or there is none.
+	// Status is the state of the control plane before the first step. It is nil if there is none, or it could not be observed.
 	Status *controlplane.Status
-	// Settling tells what is made but not working yet: instances that boot, etcd
-	// members that have not caught up. Empty means the cluster is as it should be.
+	// Settling lists what exists but does not work yet, such as booting instances and etcd members that have not caught up.
 	Settling []condition.Condition
 	// Health compares nodes, pods and checks with the cluster before its latest rollout.
 	Health validation.Summary
-	// Pods are those of the cluster before the first step; nil if they were not listed.
+	// Pods are the cluster's pods before the first step, or nil if they were not listed.
 	Pods []kube.Pod
 }
 
-// State of the whole: the worst of its outcomes, and waiting while anything settles.
+// State returns the state of the whole reconcile: the worst state among its steps and repairs. It is at best [Waiting] while
+// anything is settling or being repaired.
 func (r Report) State() State {
 	switch {
 	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Err != nil }):
@@ -102,7 +102,7 @@ func (r Report) Has(s State) bool {
 	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.State == s })
 }
 
-// Done are the resources of which the change was carried out to its end.
+// Done returns the resources whose changes were completed.
 func (r Report) Done() []topology.Ref {
 	var refs []topology.Ref
 	for _, o := range r.Outcomes {
@@ -119,11 +119,11 @@ func (r Report) Acted() bool {
 		slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Acted })
 }
 
-// Why is the one reason to show for the whole: the first failure, or else what is wrong with a group, or else the first
-// thing that is waited for.
+// Why returns the one reason to show for the whole reconcile. In order of priority, that is the first failure, the pause, the
+// first repair, or the first wait.
 func (r Report) Why() condition.Condition {
-	failure := r.first(Failed)
-	wait := r.first(Waiting)
+	failure := r.firstReason(Failed)
+	wait := r.firstReason(Waiting)
 	switch {
 	case failure.Code != "":
 		return failure
@@ -132,7 +132,7 @@ func (r Report) Why() condition.Condition {
 	case r.Paused.Code != "":
 		return r.Paused
 	case len(r.Repairs) > 0 && (wait.Code == condition.UpgradeGated || wait.Code == condition.EtcdGrowthGated):
-		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may have the fix that the repair asks for
+		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may contain the fix that the repair needs
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
 	case wait.Code == "" && len(r.Settling) > 0:
@@ -141,7 +141,7 @@ func (r Report) Why() condition.Condition {
 	return wait
 }
 
-// EtcdUsage is empty if the control plane was not observed.
+// EtcdUsage returns the database size of each etcd cluster, or nil if the control plane was not observed.
 func (r Report) EtcdUsage() []controlplane.EtcdUsage {
 	if r.Status == nil {
 		return nil
@@ -149,16 +149,20 @@ func (r Report) EtcdUsage() []controlplane.EtcdUsage {
 	return r.Status.EtcdUsage()
 }
 
-// Reason is the sentence of [Report.Why].
+// Reason returns [Report.Why] as text.
 func (r Report) Reason() string { return r.Why().String() }
 
-// Stopped reports that a roll halted and only an author can resume it: Quorate has done all that it can for the groups
-// that halted.
+// Stopped reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
+// halted groups.
 func (r Report) Stopped() bool {
-	return r.Halted && !r.Superseded && r.State() == Waiting && !slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil })
+	if !r.Halted || r.Superseded {
+		return false
+	}
+	isUnfinished := func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil }
+	return r.State() == Waiting && !slices.ContainsFunc(r.Repairs, isUnfinished)
 }
 
-// Waits are all that the reconcile waits for. What only stands behind another step is left out.
+// Waits returns every condition that the reconcile waits for. It omits steps that only wait for an earlier step.
 func (r Report) Waits() []condition.Condition {
 	var all []condition.Condition
 	for _, m := range r.Repairs {
@@ -172,17 +176,17 @@ func (r Report) Waits() []condition.Condition {
 	return append(all, r.Settling...)
 }
 
-// first is the reason of the first step in that state which did not only stand behind another.
-func (r Report) first(s State) condition.Condition {
+// firstReason returns the reason of the first step in the given state. It skips steps that only wait for an earlier step.
+func (r Report) firstReason(s State) condition.Condition {
 	for _, o := range r.Outcomes {
 		switch {
 		case o.State != s || !o.Behind.IsZero():
 		case o.Zone != "":
-			return o.Reason.On(o.Ref) // which names the zone
+			return o.Reason.On(o.Ref) // no prefix: the reason already names the zone
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
 			return o.Reason.On(o.Ref)
 		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
-			return o.Reason // it is about the commit, whichever step came first
+			return o.Reason // the reason is about the commit, not about this step
 		default:
 			return o.Reason.On(o.Ref).Prefix(o.Ref.String() + ": ")
 		}
@@ -190,9 +194,9 @@ func (r Report) first(s State) condition.Condition {
 	return condition.Condition{}
 }
 
-// ReasonOf is the error of a step, or of a whole reconcile, as a condition.
+// ReasonOf converts the error of a step or of a whole reconcile to a condition.
 func ReasonOf(err error) condition.Condition {
-	if failure, is := errors.AsType[*condition.FailureError](err); is {
+	if failure, ok := errors.AsType[*condition.FailureError](err); ok {
 		return failure.Reason
 	}
 	return awsapi.Reason(err)

@@ -1,7 +1,7 @@
-// Package step answers: when does each step of a plan run, and how did it end?
+// Package step runs the steps of a plan in dependency order, and reports their outcomes.
 //
-// A [Runner] runs the steps in parallel, each as soon as those that it stands behind are done. A [Report] collects the
-// outcomes of one reconcile. The package does not know what a step does.
+// A [Runner] runs steps in parallel, each as soon as the steps that it depends on are done. A [Report] collects the outcomes
+// of one reconcile. The package does not know what a step does.
 package step
 
 import (
@@ -19,27 +19,28 @@ import (
 )
 
 const (
-	// parallel bounds the steps in progress at once: enough to hide AWS's latency,
+	// maxParallelSteps bounds the steps in progress at once: enough to hide AWS's latency,
 	// and few enough to stay below the usual EC2 request buckets.
-	parallel = 8
-	// Timeout is the time one step may take in calls; a step never waits.
+	maxParallelSteps = 8
+	// Timeout limits the time that one step may spend in API calls. A step never sleeps: it returns a wait instead.
 	Timeout = 2 * time.Minute
 )
 
 // A Runner runs steps. Its functions are called from several goroutines, and all are required.
 type Runner struct {
-	// Apply carries out a step whose turn has come. It returns nil, a [*condition.WaitError] or a failure.
+	// Apply applies a step whose dependencies are done. It returns nil, a [*condition.WaitError] or a failure.
 	Apply func(ctx context.Context, s order.Step, out *Outcome) error
-	// ApplyEarly carries out the part of a step that need not wait for its turn; see [order.Step.Early]. ready says that
-	// its prerequisites are done. complete means that nothing of the step is left.
+	// ApplyEarly applies the part of a step that need not wait for earlier steps; see [order.Step.Early]. ready is true if the
+	// step's prerequisites are done. complete is true if nothing is left for Apply to do.
 	ApplyEarly func(ctx context.Context, s order.Step, ready bool, out *Outcome) (complete bool, err error)
-	// Changed is called after something was changed, and Progress with each outcome that is news.
-	Changed  func()
+	// Changed is called after a step has changed something.
+	Changed func()
+	// Progress is called with the outcome of each step, unless the step only waited for an earlier one.
 	Progress func(Outcome)
 	Now      func() time.Time
 }
 
-// Run runs every step as soon as all that it stands behind is done.
+// Run runs each step as soon as the steps that it depends on are done. It returns the outcomes in the order of the steps.
 func (r Runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 	outcomes := make([]Outcome, len(steps))
 	ended := map[topology.Ref]chan struct{}{}
@@ -50,13 +51,14 @@ func (r Runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 	}
 	await := func(refs []topology.Ref) (blocker topology.Ref) {
 		for _, ref := range refs {
-			if <-ended[ref]; outcomes[index[ref]].State != Done {
+			<-ended[ref]
+			if outcomes[index[ref]].State != Done {
 				return ref
 			}
 		}
 		return topology.Ref{}
 	}
-	slots := make(chan struct{}, parallel)
+	slots := make(chan struct{}, maxParallelSteps)
 	var all sync.WaitGroup
 	for i, s := range steps {
 		all.Go(func() {
@@ -68,20 +70,23 @@ func (r Runner) Run(ctx context.Context, steps []order.Step) []Outcome {
 	return outcomes
 }
 
-// runStep runs one step to its outcome. await waits for other steps, and returns the first that is not done.
+// runStep runs one step and returns its outcome. await blocks until the given steps have ended, and returns the first one that
+// is not done. slots limits the number of steps that run at once.
 func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology.Ref) topology.Ref, slots chan struct{}) Outcome {
 	out := Outcome{Ref: s.Change.Ref, Effect: s.Change.Effect, Zone: s.Zone}
 	var requests awsapi.Requests
 	execute := func(part func(context.Context) error) error {
 		slots <- struct{}{}
 		defer func() { <-slots }()
-		return r.execute(awsapi.Collect(ctx, &requests), &out, part)
+		return r.runPart(awsapi.Collect(ctx, &requests), &out, part)
 	}
 	var complete bool
 	var err error
 	if s.Early {
-		// Any other step has its turn as soon as its prerequisites are done.
-		if ready := await(s.Prerequisites).IsZero(); !ready || s.Change.Effect == diff.Roll || s.Zone != "" {
+		ready := await(s.Prerequisites).IsZero()
+		// Only these steps wait for more than their prerequisites. Any other step that is ready runs in full below.
+		waitsLonger := s.Change.Effect == diff.Roll || s.Zone != ""
+		if !ready || waitsLonger {
 			err = execute(func(ctx context.Context) (err error) {
 				complete, err = r.ApplyEarly(ctx, s, ready, &out)
 				return err
@@ -91,7 +96,7 @@ func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology
 	_, earlyCalls := requests.All()
 	out.Acted = false
 	if condition.IsWait(err) {
-		err = nil // the rest of the step reports what it waits for, and may have a drained node to finish
+		err = nil // Apply reports the wait itself, and may have a drained node to terminate
 	}
 	blocker := await(s.After)
 	if err == nil && blocker.IsZero() && !complete {
@@ -111,15 +116,15 @@ func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology
 	return out
 }
 
-// execute runs one part of a step, unless the service is stopping. A part that has begun is not canceled.
-func (r Runner) execute(ctx context.Context, out *Outcome, part func(context.Context) error) error {
+// runPart runs one part of a step, unless the service is stopping. A part that has started is not canceled.
+func (r Runner) runPart(ctx context.Context, out *Outcome, part func(context.Context) error) error {
 	if ctx.Err() != nil {
 		return condition.Wait(condition.Of(condition.ServiceStopping))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 	defer cancel()
 	began := r.Now()
-	err := recovering(ctx, part)
+	err := callWithRecover(ctx, part)
 	if out.Began.IsZero() {
 		out.Began = began
 	}
@@ -130,38 +135,44 @@ func (r Runner) execute(ctx context.Context, out *Outcome, part func(context.Con
 	return err
 }
 
-// setState turns the error of a step into its state and reason.
+// setState sets the outcome's state and reason from the error of its step.
 func (o *Outcome) setState(err error) {
 	o.Err = err
-	wait, waits := errors.AsType[*condition.WaitError](err)
+	wait, isWait := errors.AsType[*condition.WaitError](err)
 	switch {
 	case err == nil:
 		o.State = Done
-	case waits:
+	case isWait:
 		o.State = Waiting
 		o.Reason = wait.Reason
-		o.Acted = o.Acted && !wait.Idle && !(wait.Refused && o.Effect == diff.Delete)
+		deletionRefused := wait.Refused && o.Effect == diff.Delete
+		if wait.Idle || deletionRefused {
+			o.Acted = false
+		}
 	case awsapi.Propagating(err):
 		o.State = Waiting
-		o.Reason = condition.Of(condition.NotKnownEverywhere, "what", "the new instance profile or role")
+		o.Reason = condition.Of(condition.NotShownYet, "what", "the new instance profile or role")
 	case awsapi.Postponed(err):
-		o.State, o.Reason = Waiting, ReasonOf(err)
+		o.State = Waiting
+		o.Reason = ReasonOf(err)
 	default:
-		o.State, o.Reason = Failed, ReasonOf(err)
+		o.State = Failed
+		o.Reason = ReasonOf(err)
 		o.Err = fmt.Errorf("%s %s: %w", o.Effect, o.Ref, err)
 	}
 }
 
-func recovering(ctx context.Context, part func(context.Context) error) (err error) {
+// callWithRecover calls part, and converts a panic to an error.
+func callWithRecover(ctx context.Context, part func(context.Context) error) (err error) {
 	defer condition.Recover(&err)
 	return part(ctx)
 }
 
-// RunOne runs work that is no step of the plan as if it were one.
+// RunOne runs work that is not part of the plan like a step: with the same timeout, request log and outcome.
 func (r Runner) RunOne(ctx context.Context, ref topology.Ref, effect diff.Effect, work func(context.Context, *Outcome) error) Outcome {
 	out := Outcome{Ref: ref, Effect: effect}
 	var requests awsapi.Requests
-	err := r.execute(awsapi.Collect(ctx, &requests), &out, func(ctx context.Context) error { return work(ctx, &out) })
+	err := r.runPart(awsapi.Collect(ctx, &requests), &out, func(ctx context.Context) error { return work(ctx, &out) })
 	out.Requests, out.RequestCount = requests.All()
 	out.Acted = out.RequestCount > 0
 	out.setState(err)

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Baseline is the cluster before the first change of a rollout. What it lists as failing is only a warning.
+// A Baseline is the state of the cluster before the first change of a rollout. Failures that it lists are only warnings.
 type Baseline struct {
-	// Instances are ids, and Templates the digests of the launch templates that were in use.
+	// Instances has the IDs of the instances that existed. Templates has the digests of the launch templates that were in use.
 	Instances map[string]bool `json:"instances,omitempty"`
 	Templates map[string]bool `json:"templates,omitempty"`
 	// Observed is false until Kubernetes has answered, and Failing is empty until then.
@@ -18,10 +18,10 @@ type Baseline struct {
 	// Failing counts failures by these keys:
 	//
 	//	INSTANCE            the node was not ready
-	//	WORKLOAD            so many of its pods were failing
-	//	WORKLOAD@*          all of its pods were
-	//	WORKLOAD@INSTANCE   its pod on that node was; only for DaemonSets and static pods
-	//	WORKLOAD@GROUP      its pods on all nodes of that Auto Scaling group were; likewise
+	//	WORKLOAD            this many of the workload's pods were failing
+	//	WORKLOAD@*          all of its pods were failing
+	//	WORKLOAD@INSTANCE   its pod on that node was failing; only for DaemonSets and static pods
+	//	WORKLOAD@GROUP      its pods on all nodes of that Auto Scaling group were failing; same restriction
 	//	check/NAME          the check was failing
 	Failing map[string]int `json:"failing,omitempty"`
 }
@@ -38,8 +38,8 @@ func newBaseline(instances []topology.Instance, groups []Group) Baseline {
 	return b
 }
 
-// recordFailures fills in Failing. If Kubernetes was down when the rollout began, there can be new instances by now; their
-// failures are the rollout's.
+// recordFailures fills in Failing. If Kubernetes was down when the rollout began, new instances may exist by now. Their
+// failures are caused by the rollout, so they are left out.
 func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
 	b.Observed = true
 	b.Failing = map[string]int{}
@@ -56,13 +56,17 @@ func (b *Baseline) recordFailures(c health.Cluster, checks []CheckResult) {
 	}
 }
 
+// recordPodFailures counts the failing critical pods in Failing. A key that stands for a set of pods is kept only if all pods
+// of the set are failing.
 func (b *Baseline) recordPodFailures(c health.Cluster) {
 	ready := c.ReadyNodes()
 	working := map[string]bool{}
 	for _, pod := range append(c.MissingPods(), c.Pods...) {
-		// A broken pod of a Deployment counts wherever it is: if its node has just been lost, it will be as broken on the next.
+		// A broken pod of a Deployment counts even if its node has just been lost: it will be as broken on the next node.
 		m, onReadyNode := ready[pod.Node]
-		if !pod.Critical || (onReadyNode || pod.PerNode && pod.Node != "") && !b.Instances[m.ID] {
+		attributedToNode := onReadyNode || pod.PerNode && pod.Node != ""
+		outsideBaseline := attributedToNode && !b.Instances[m.ID]
+		if !pod.Critical || outsideBaseline {
 			continue
 		}
 		for _, key := range append(baselineKeys(pod, m), pod.Workload) {
@@ -78,7 +82,8 @@ func (b *Baseline) recordPodFailures(c health.Cluster) {
 	}
 }
 
-// baselineKeys name the sets of pods that this one belongs to. If all pods of such a set were failing, this one may fail.
+// baselineKeys returns the keys of [Baseline.Failing] for the sets of pods that this pod belongs to. If all pods of one such
+// set were failing before the rollout, a failure of this pod is not a regression.
 func baselineKeys(pod kube.Pod, m topology.Instance) []string {
 	keys := []string{pod.Workload + "@*"}
 	if pod.PerNode && m.ID != "" {
@@ -87,14 +92,14 @@ func baselineKeys(pod kube.Pod, m topology.Instance) []string {
 	return keys
 }
 
-// split separates what has got worse from what was failing before.
-func (b Baseline) split(failures []health.Failure) (regressions, known []health.Failure) {
+// splitFailures separates regressions from the failures that existed before the rollout.
+func (b Baseline) splitFailures(failures []health.Failure) (regressions, known []health.Failure) {
 	counts := map[string]int{}
 	for _, f := range failures {
 		counts[f.Pod.Workload]++
 	}
 	for _, f := range failures {
-		if b.covers(f, counts[f.Pod.Workload]) {
+		if b.coversFailure(f, counts[f.Pod.Workload]) {
 			known = append(known, f)
 		} else {
 			regressions = append(regressions, f)
@@ -103,8 +108,9 @@ func (b Baseline) split(failures []health.Failure) (regressions, known []health.
 	return regressions, known
 }
 
-// covers reports whether the failure is no worse than before. failing is how many pods of its workload fail now.
-func (b Baseline) covers(f health.Failure, failing int) bool {
+// coversFailure reports whether the failure is no worse than the baseline. failing is the number of pods of the same workload
+// that are failing now.
+func (b Baseline) coversFailure(f health.Failure, failing int) bool {
 	if f.Pod.Name == "" {
 		return b.Failing[f.Instance.ID] > 0
 	}

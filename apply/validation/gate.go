@@ -15,15 +15,15 @@ import (
 // drains is false for an action that evicts nothing, such as detaching the instance or pinning its group.
 func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) condition.Condition {
 	if t.in.Err != nil {
-		return t.unknown()
+		return t.healthUnknown()
 	}
 	m := t.instances[id]
-	g := t.group(group)
-	if waits := t.blockers(m); len(waits) > 0 {
+	g := t.findGroup(group)
+	if waits := t.replacementBlockers(m); len(waits) > 0 {
 		return waits[0]
 	}
-	if t.isLeftover(m) && len(t.problems) > 0 {
-		return condition.Condition{} // this may be the fix, and no canary can succeed before it is complete
+	if t.isFromEarlierCommit(m) && len(t.problems) > 0 {
+		return condition.Condition{} // replacing it may be the fix, and no canary can succeed until the fix is complete
 	}
 	if wait := t.awaitOtherGroups(g); wait.Code != "" {
 		return wait
@@ -31,13 +31,14 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 	return t.awaitCanary(g, id, drains)
 }
 
-// awaitOtherGroups waits for groups that have left the plan, and whose last replacement is not healthy yet. Worker groups still
-// count as rolling then, and only hold up others if quorate.dev/parallel-groups is used up.
+// awaitOtherGroups returns a wait if another group has no instance left to replace, but its last replacement is not healthy
+// yet. Such a worker group still counts as rolling, and blocks other worker groups only if quorate.dev/parallel-groups is used
+// up.
 func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
 	var first condition.Condition
 	rolling := 1
 	for _, other := range t.in.Groups {
-		switch wait := t.shortage(other, 0); {
+		switch wait := t.awaitGroupSize(other, 0); {
 		case other.Ref == g.Ref:
 		case other.Replaces:
 			if other.Begun {
@@ -47,7 +48,8 @@ func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
 		case other.Role != topology.Worker || g.Role != topology.Worker:
 			return wait
 		default:
-			if rolling++; first.Code == "" {
+			rolling++
+			if first.Code == "" {
 				first = wait
 			}
 		}
@@ -58,18 +60,22 @@ func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
 	return first
 }
 
-func (t *Tracker) unknown() condition.Condition {
+// healthUnknown returns the condition for a Kubernetes API that could not be read. t.in.Err must be set.
+func (t *Tracker) healthUnknown() condition.Condition {
 	return condition.Of(condition.HealthUnknown, "why", printable.WithoutDialErrors(t.in.Err.Error()))
 }
 
-// blockers are the watches that keep the instance from being replaced, those that need a person first.
-func (t *Tracker) blockers(m topology.Instance) []condition.Condition {
-	leftover := t.isLeftover(m)
+// replacementBlockers returns the conditions that block the replacement of the instance, most urgent first. For the zero
+// instance, it returns those that block any replacement.
+func (t *Tracker) replacementBlockers(m topology.Instance) []condition.Condition {
+	fromEarlierCommit := t.isFromEarlierCommit(m)
 	isolated := t.workerFailuresAreIsolated()
 	return t.describeWatches(func(id string, w *Watch) bool {
 		switch other := t.instances[id]; {
-		case leftover && (w.Inherited || t.isLeftover(other)), id == m.ID && (w.Problem.Node || t.isStarting(id)):
-			return false
+		case fromEarlierCommit && (w.Inherited || t.isFromEarlierCommit(other)):
+			return false // damage from an earlier commit does not block its own fix
+		case id == m.ID && (w.Problem.Node || t.isUnvalidated(id)):
+			return false // an unready instance does not block its own replacement
 		case other.Role == topology.Worker && w.Problem.Node && isolated:
 			return false // its group's budget counts it as unavailable
 		}
@@ -77,13 +83,14 @@ func (t *Tracker) blockers(m topology.Instance) []condition.Condition {
 	})
 }
 
-// isBootingWorker is true for a new worker that still has time. On a cluster with an autoscaler there always is one.
+// isBootingWorker reports whether the instance is a new worker that is not validated yet, and is within its time limit. On a
+// cluster with an autoscaler there always is one, so it must not block a rollout.
 func (t *Tracker) isBootingWorker(id string) bool {
-	return t.isStarting(id) && t.instances[id].Role == topology.Worker && !t.isOverdue(id)
+	return t.isUnvalidated(id) && t.instances[id].Role == topology.Worker && !t.isOverdue(id)
 }
 
-// workerFailuresAreIsolated reports that no more than one worker, or one in twenty, has stopped being ready. That happens to
-// any cluster; more suggests that the rollout is the cause.
+// workerFailuresAreIsolated reports whether at most one worker, or one in twenty, is not ready. That happens in any cluster.
+// More failures suggest that the rollout is the cause.
 func (t *Tracker) workerFailuresAreIsolated() bool {
 	workers := 0
 	failed := 0
@@ -98,6 +105,7 @@ func (t *Tracker) workerFailuresAreIsolated() bool {
 	return failed <= max(1, workers/20) && failed < workers
 }
 
+// describeWatches returns a condition for each watch that include selects, most urgent first.
 func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []condition.Condition {
 	var waits []condition.Condition
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Watches)) {
@@ -112,9 +120,11 @@ func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []cond
 	return waits
 }
 
+// describeWatch returns the state of a watched subject as a condition: validating, unknown, overdue, or failing within its
+// time limit.
 func (t *Tracker) describeWatch(id string) condition.Condition {
 	p, failing := t.problems[id]
-	since, until := t.deadline(id)
+	since, until := t.timeLimit(id)
 	switch {
 	case !failing:
 		return condition.Of(condition.Validating, "what", strings.TrimPrefix(id, evictedPrefix), "count", t.Record.Watches[id].Successes, "needed", requiredSuccesses)
@@ -126,13 +136,13 @@ func (t *Tracker) describeWatch(id string) condition.Condition {
 	return condition.Of(condition.HealthPending, "why", p.Long()).Lasting(since, until)
 }
 
-// shortage waits until a group has least validated instances, and, if it was rolled, as many as it had before. An
-// autoscaler may have lowered that number since; what it has added does not count.
-func (t *Tracker) shortage(g Group, least int) condition.Condition {
+// awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
+// as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
+func (t *Tracker) awaitGroupSize(g Group, minimum int) condition.Condition {
 	members := topology.Members(g.Ref, t.in.Instances)
-	starting := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isStarting(m.ID) })
-	needed := max(least, min(g.Desired, t.Record.Groups[g.Ref]))
-	have := len(members) - len(starting)
+	unvalidated := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isUnvalidated(m.ID) })
+	needed := max(minimum, min(g.Desired, t.Record.Groups[g.Ref]))
+	have := len(members) - len(unvalidated)
 	if have >= needed || g.Role == topology.Bastion {
 		return condition.Condition{}
 	}
@@ -142,12 +152,12 @@ func (t *Tracker) shortage(g Group, least int) condition.Condition {
 	return condition.Of(condition.GroupShort, "group", g.Ref, "count", have, "least", needed).On(g.Ref)
 }
 
-// AwaitNewInstances says what the new instances of a group still lack; zero if all of them have passed.
+// AwaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
 func (t *Tracker) AwaitNewInstances(group topology.Ref) condition.Condition {
 	if t.in.Err != nil {
-		return t.unknown()
+		return t.healthUnknown()
 	}
-	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isStarting(id) && t.instances[id].Group == group }); len(waits) > 0 {
+	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Group == group }); len(waits) > 0 {
 		return waits[0].On(group)
 	}
 	return condition.Condition{}
@@ -156,14 +166,15 @@ func (t *Tracker) AwaitNewInstances(group topology.Ref) condition.Condition {
 // HasFailingPod reports whether a critical pod does not work on a new, ready node of the group.
 func (t *Tracker) HasFailingPod(group topology.Ref) bool {
 	for id, p := range t.problems {
-		if !p.Node && t.isStarting(id) && t.instances[id].Group == group {
+		if !p.Node && t.isUnvalidated(id) && t.instances[id].Group == group {
 			return true
 		}
 	}
 	return false
 }
 
-// awaitCanary holds back all but the first replacement of a role. Its own group may launch more instances meanwhile.
+// awaitCanary returns a wait for every replacement in a role except the first, until that canary has succeeded. The canary's
+// own group may launch more instances meanwhile, but may not drain any.
 func (t *Tracker) awaitCanary(g Group, id string, drains bool) condition.Condition {
 	c := t.Record.Canaries[g.Role]
 	if c == nil {
@@ -180,6 +191,7 @@ func (t *Tracker) awaitCanary(g Group, id string, drains bool) condition.Conditi
 	return t.describeCanary(c)
 }
 
+// describeCanary returns what the canary still waits for, or zero if it has succeeded.
 func (t *Tracker) describeCanary(c *Canary) condition.Condition {
 	switch {
 	case c.Passed:
@@ -190,41 +202,43 @@ func (t *Tracker) describeCanary(c *Canary) condition.Condition {
 	return condition.Of(condition.CanaryBaking, "group", c.Group.Name, "time", t.Record.Bake).Lasting(c.HealthySince, c.HealthySince.Add(t.Record.Bake))
 }
 
-// IsValidated reports whether an instance may be counted on: it is older than the rollout, or has passed since.
-func (t *Tracker) IsValidated(id string) bool { return !t.Record.Active || !t.isStarting(id) }
+// IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
+func (t *Tracker) IsValidated(id string) bool { return !t.Record.Active || !t.isUnvalidated(id) }
 
-// IsHealthy reports whether an instance has passed, and has not failed since.
+// IsHealthy reports whether an instance is validated, and has not failed since.
 func (t *Tracker) IsHealthy(id string) bool { return t.IsValidated(id) && t.Record.Watches[id] == nil }
 
-// IsGroupValidated reports whether a group's template has proven itself, so that the way back may be forgotten.
+// IsGroupValidated reports whether a group's new launch template is known to work, so that the version to roll back to may be
+// forgotten.
 func (t *Tracker) IsGroupValidated(ref topology.Ref) bool {
 	if !t.Record.Active {
 		return true
 	}
-	g := t.group(ref)
+	g := t.findGroup(ref)
 	if c := t.Record.Canaries[g.Role]; c != nil && c.Group == ref && !c.Passed {
 		return false
 	}
-	return t.in.Err == nil && len(t.blockers(topology.Instance{})) == 0 && t.shortage(g, 0).Code == ""
+	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && t.awaitGroupSize(g, 0).Code == ""
 }
 
-// Overdue returns what is wrong with the template that a group is pinned to now; zero if nothing is, or there still is time.
+// Overdue returns the problem that is blamed on the group's current launch template. It is zero if there is none, or if the
+// problem is within its time limit.
 func (t *Tracker) Overdue(group topology.Ref) Cause { return t.overdue[group] }
 
-// HaltCause returns why a group's roll has halted; zero if it halted for another reason.
+// HaltCause returns the validation failure that halted a group's rollout. It is zero if the rollout halted for another reason.
 func (t *Tracker) HaltCause(group topology.Ref) Cause { return t.Record.Causes[group] }
 
-// Waits returns what keeps a rollout whose plan has been carried out from being complete.
+// Waits returns what keeps a rollout whose plan has been applied from being complete.
 func (t *Tracker) Waits() []condition.Condition {
 	if !t.Record.Active {
 		return nil
 	}
 	if t.in.Err != nil {
-		return []condition.Condition{t.unknown()}
+		return []condition.Condition{t.healthUnknown()}
 	}
 	waits := t.describeWatches(func(id string, _ *Watch) bool { return !t.isBootingWorker(id) })
 	for _, g := range t.in.Groups {
-		waits = append(waits, t.shortage(g, g.Min))
+		waits = append(waits, t.awaitGroupSize(g, g.Min))
 	}
 	for _, role := range slices.Sorted(maps.Keys(t.Record.Canaries)) {
 		if c := t.Record.Canaries[role]; !c.HealthySince.IsZero() {
@@ -234,7 +248,8 @@ func (t *Tracker) Waits() []condition.Condition {
 	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return c.Code == "" })
 }
 
-// Finish ends the rollout. The caller has found the plan empty, and nothing to wait for.
+// Finish marks the rollout as complete, and keeps only its digest and baseline. Call it when the plan is empty and there is
+// nothing to wait for.
 func (t *Tracker) Finish() {
 	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline}
 }
@@ -243,7 +258,7 @@ func (t *Tracker) Finish() {
 type Summary struct {
 	// Observed is false if Kubernetes was not asked, or did not answer.
 	Observed bool
-	// Problem is the worst thing that has got worse, or why that is unknown; zero if there is none.
+	// Problem is the worst regression, or the reason why health is unknown. It is zero if there is neither.
 	Problem condition.Condition
 	// Transient is set if the problem may end by itself: nothing has crashed, and no check is failing.
 	Transient bool
@@ -255,17 +270,18 @@ type Summary struct {
 	Warnings []string
 }
 
-// Summarize leaves out instances that are booting.
+// Summarize returns how the cluster compares with its baseline. It ignores new instances that are still booting.
 func (t *Tracker) Summarize() Summary {
 	if t.in.Err != nil {
-		return Summary{Problem: t.unknown(), Transient: true, RolloutActive: t.Record.Active}
+		return Summary{Problem: t.healthUnknown(), Transient: true, RolloutActive: t.Record.Active}
 	}
 	s := Summary{Observed: true, Warnings: t.warnings, RolloutActive: t.Record.Active}
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
 		p := t.problems[id]
-		m := t.instances[id]
-		booting := p.Starting && m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
-		if transient := p.Starting || p.Unknown; !booting && (s.Problem.Code == "" || s.Transient && !transient) {
+		booting := p.Starting && t.isRecentlyLaunched(id)
+		transient := p.Starting || p.Unknown
+		isWorst := s.Problem.Code == "" || s.Transient && !transient
+		if !booting && isWorst {
 			s.Problem = condition.Of(condition.Degraded, "why", p.Long(), "id", p.IgnoreAs)
 			s.Transient = transient
 		}
@@ -274,4 +290,10 @@ func (t *Tracker) Summarize() Summary {
 		}
 	}
 	return s
+}
+
+// isRecentlyLaunched reports whether id is an instance that is newer than the baseline, and younger than its group's time limit.
+func (t *Tracker) isRecentlyLaunched(id string) bool {
+	m := t.instances[id]
+	return m.ID != "" && !t.Record.Baseline.Instances[id] && t.in.At.Sub(m.Launched) < t.groupOf(m).Limit
 }

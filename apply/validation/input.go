@@ -9,32 +9,33 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Input is what one reconcile knows.
+// Input is what one reconcile has observed and planned.
 type Input struct {
 	health.Cluster
 	// Err is why Kubernetes could not be read. Nodes and Pods are ignored then.
 	Err error
-	// Groups are the Auto Scaling groups that the cluster is to have, those that roll in their order.
+	// Groups are the desired Auto Scaling groups. Those that roll are in the order of their steps.
 	Groups []Group
-	// Old are the ids of the instances that the plan replaces or removes.
+	// Old has the IDs of the instances that the plan replaces or removes.
 	Old map[string]bool
-	// Surplus are those of them that get no successor in their group.
+	// Surplus has the IDs of the old instances that get no replacement in their group.
 	Surplus map[string]bool
-	// Capacity stands for Digest and the wanted sizes of the groups.
+	// Capacity is a hash of Digest and of the desired sizes and zones of the groups.
 	Capacity      string
 	Confirmations confirm.Scope
-	// Digest stands for the wanted templates and addons. Retries is set if a halt has just ended.
-	Digest  string
+	// Digest is a hash of the desired launch templates and addons.
+	Digest string
+	// Retries is set if a halt has just ended.
 	Retries bool
-	// Proceeds is set if the plan is carried out, and Changes if it is not empty. Without Proceeds, Checks, Bake and
-	// WantedAddons are not read, and no rollout begins or ends.
+	// Proceeds is set if the plan is being applied, and Changes if the plan is not empty. Without Proceeds, no rollout begins
+	// or ends, and Checks, Bake and WantedAddons are not read.
 	Proceeds, Changes bool
 	// Creates is set while the cluster has no control plane.
 	Creates bool
-	// WantedAddons are manifest hashes by name, from the manifests, and StoredAddons the same from the state store.
+	// WantedAddons and StoredAddons map addon names to manifest hashes, in the desired state and in the state store.
 	WantedAddons, StoredAddons map[string]string
-	// InstalledAddons are those that Kubernetes reports, or AddonsErr why they are unknown. Both are needed only if
-	// [Record.NeedsAddons].
+	// InstalledAddons has the manifest hashes that Kubernetes reports, and AddonsErr says why they are unknown. Both are
+	// needed only if [Record.NeedsAddons] is true.
 	InstalledAddons map[string]string
 	AddonsErr       error
 	Checks          []CheckResult
@@ -47,20 +48,20 @@ type Input struct {
 type Group struct {
 	Ref  topology.Ref
 	Role topology.Role
-	// Template is the digest of the launch template that it is pinned to.
+	// Template is the digest of the launch template that the group is pinned to.
 	Template     string
 	Min, Desired int
-	// Limit is quorate.dev/ready-within.
+	// Limit is quorate.dev/ready-within: how long a new node or an evicted pod may take to become ready.
 	Limit time.Duration
-	// Parallel is quorate.dev/parallel-groups. Zero is one.
+	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
-	// Replaces is set if the plan drains and replaces instances of it.
+	// Replaces is set if the plan drains and replaces instances of the group.
 	Replaces bool
-	// Begun is set from the start of its roll until it is validated, and Halted if that roll has halted.
+	// Begun is set from the start of the group's rollout until it is validated. Halted is set if that rollout has halted.
 	Begun, Halted bool
 }
 
-// Checks are what quorate.yaml asks of a cluster's environment. The zero value asks nothing.
+// Checks are the health checks that quorate.yaml sets for a cluster's environment. The zero value checks nothing.
 type Checks struct {
 	// Bake is how long everything must stay healthy after the first node of a role has been replaced.
 	Bake time.Duration
@@ -72,7 +73,7 @@ type Checks struct {
 type CheckResult struct {
 	Name  string
 	State CheckState
-	// Message says why it is failing or unknown.
+	// Message says why the check is failing or unknown.
 	Message string
 }
 
@@ -81,14 +82,15 @@ func (c CheckResult) id() string { return checkPrefix + c.Name }
 // A CheckState is the verdict of a check.
 type CheckState int
 
-// The states. A check that is unknown stops a rollout from going on, but never rolls it back.
+// The states of a check. An unknown check blocks a rollout, but never rolls it back.
 const (
 	Unknown CheckState = iota
 	Passing
 	Failing
 )
 
-// bakeSubject in quorate.dev/ignore-health skips the bake time. Shortening it in quorate.yaml does not affect a change in progress.
+// bakeSubject is the value of quorate.dev/ignore-health that skips the bake time. It is needed because shortening the bake
+// time in quorate.yaml does not affect a change in progress.
 const bakeSubject = "bake"
 
 // Prefixes of the subjects that are neither instances nor workloads.

@@ -7,11 +7,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// findPlacementProblems reports new workers whose taints or labels keep out a pod of the nodes that they replace. Waiting for
-// evicted pods would not show that in time: they move to the group's other old nodes, until the last one is drained.
+// findPlacementProblems records a problem for each new worker whose taints or labels exclude a pod of the nodes that it
+// replaces. Watching evicted pods would show this too late: they move to the group's other old nodes until the last one is
+// drained.
 func (t *Tracker) findPlacementProblems() {
 	for _, m := range t.in.Members() {
-		isNew := t.isStarting(m.ID) && !t.in.Old[m.ID] && t.group(m.Group).Replaces
+		isNew := t.isUnvalidated(m.ID) && !t.in.Old[m.ID] && t.findGroup(m.Group).Replaces
 		if m.Role != topology.Worker || !isNew || !t.in.Nodes[m.ID].Ready {
 			continue
 		}
@@ -21,7 +22,8 @@ func (t *Tracker) findPlacementProblems() {
 	}
 }
 
-// findStrandedPod finds a pod on an old node of the instance's group that fits neither on the instance nor on a node that stays.
+// findStrandedPod finds a pod on an old node of the new instance's group that fits neither on the new instance nor on any
+// remaining node.
 func (t *Tracker) findStrandedPod(m topology.Instance) (Problem, bool) {
 	replaced := map[string]kube.Node{}
 	others := []kube.Node{}
@@ -36,12 +38,13 @@ func (t *Tracker) findStrandedPod(m topology.Instance) (Problem, bool) {
 	}
 	successor := t.in.Nodes[m.ID]
 	for _, pod := range t.in.Pods {
-		old, moves := replaced[pod.Node]
-		if !moves || pod.Controller == "" || !pod.Ready || t.ignores(pod.Workload) {
+		old, onOldNode := replaced[pod.Node]
+		mustMove := onOldNode && pod.Controller != "" && pod.Ready
+		if !mustMove || t.isIgnored(pod.Workload) {
 			continue
 		}
 		fits := func(n kube.Node) bool { return pod.Placement.Rejects(n) == "" }
-		// A pod that does not fit where it is would be stranded by any drain, which is no fault of the new template.
+		// A pod that does not fit on its current node would be stranded by any drain, so the new template is not at fault.
 		if why := pod.Placement.Rejects(successor.InPlaceOf(old)); why != "" && fits(old) && !slices.ContainsFunc(others, fits) {
 			return Problem{
 				Text:  "pod " + pod.Name + " cannot move to the new node " + successor.Name + " or to another group: " + why,

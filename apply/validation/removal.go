@@ -13,44 +13,45 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Removal follows a scale-down, the deletion of a group, or a rollback. These may go on while the cluster is unhealthy,
-// because they can be the cure. They only must not take a workload's last place to run.
+// A Removal tracks a scale-down, the deletion of a group, or a rollback. These may continue while the cluster is unhealthy,
+// because they can be the fix. They halt only if they would leave a workload with no node to run on.
 type Removal struct {
-	// Capacity is [Input.Capacity] of the present attempt.
+	// Capacity is the [Input.Capacity] of the current attempt.
 	Capacity string `json:"capacity,omitempty"`
-	// Drains are by instance ID. One stays until the pods of its instance have run elsewhere.
+	// Drains is keyed by instance ID. An entry is kept until the evicted pods of its instance run elsewhere.
 	Drains map[string]*Drain `json:"drains,omitempty"`
-	// Ready has the number of ready pods that each evicted workload had before. It outlasts a drain that is given up, so that
-	// the next one does not take the damage for normal.
+	// Ready has the number of ready pods that each evicted workload had before its first drain. It is kept when a drain is
+	// abandoned, so that the next drain does not treat the reduced number as normal.
 	Ready map[string]int `json:"ready,omitempty"`
-	// HaltedWith is the highest number of remaining Ready nodes with which a pod had nowhere to go.
+	// HaltedWith is the highest number of remaining Ready nodes at which the removal has halted for a stranded pod.
 	HaltedWith int `json:"haltedWith,omitempty"`
 	// ShortSince is when the removal began to wait for the remaining groups.
 	ShortSince time.Time   `json:"shortSince,omitzero"`
 	Halt       RemovalHalt `json:"halt,omitzero"`
 }
 
-// A Drain is what ran on one node.
+// A Drain records the workloads that ran on one drained node.
 type Drain struct {
 	Node string `json:"node"`
-	// Workloads had a pod on it that is replaced elsewhere. They are sorted.
+	// Workloads lists, sorted, the workloads that had a pod on the node and recreate it elsewhere.
 	Workloads []string `json:"workloads"`
-	// Limit is quorate.dev/ready-within of its group.
+	// Limit is quorate.dev/ready-within of the node's group.
 	Limit time.Duration `json:"limit"`
-	// Successes counts the observations in a row, since the last pod left, in which none of them was missing.
+	// Successes counts the observations in a row, since the last pod left the node, in which no workload was missing a pod.
 	Successes    int       `json:"successes,omitempty"`
 	FailingSince time.Time `json:"failingSince,omitzero"`
 }
 
-// A RemovalHalt is zero unless the removal has halted.
+// A RemovalHalt records when and why a removal halted. It is zero unless the removal has halted.
 type RemovalHalt struct {
 	At  time.Time `json:"at,omitzero"`
 	Why string    `json:"why,omitempty"`
-	// Workload is that of the pod which had nowhere to go. It is empty if a remaining group has too few nodes.
+	// Workload is the workload of the stranded pod. It is empty if the removal halted because a remaining group has too few
+	// nodes.
 	Workload string `json:"workload,omitempty"`
 }
 
-// Request returns the confirmation that ends the halt. halted is false if there is none.
+// Request returns the confirmation that ends the halt. halted is false if the removal has not halted.
 func (r Removal) Request(scope confirm.Scope) (request confirm.Request, halted bool) {
 	if r.Halt.At.IsZero() {
 		return confirm.Request{}, false
@@ -58,11 +59,14 @@ func (r Removal) Request(scope confirm.Scope) (request confirm.Request, halted b
 	return scope.Request(confirm.AcceptPending, "remove nodes although pods may stay pending", r.Capacity, r.Halt.At.Unix()), true
 }
 
+// acceptsPendingPods reports whether a user has confirmed that the halted removal may continue although pods stay pending.
 func (t *Tracker) acceptsPendingPods() bool {
 	request, _ := t.Record.Removal.Request(t.in.Confirmations)
 	return request.Confirmed
 }
 
+// updateRemoval updates the removal record with this observation. A change of the desired capacity starts a new attempt, which
+// clears the halt.
 func (t *Tracker) updateRemoval() {
 	r := &t.Record.Removal
 	if t.in.Proceeds && r.Capacity != t.in.Capacity {
@@ -100,12 +104,14 @@ func (t *Tracker) adoptDrains() {
 	}
 }
 
+// updateDrain counts a success for a drain whose evicted pods run again, and halts the removal if a pod is stranded for too
+// long. It forgets a drain that is complete or was undone.
 func (t *Tracker) updateDrain(id string, d *Drain) {
 	r := &t.Record.Removal
 	_, exists := t.instances[id]
 	pod, stranded := t.findMissingPod(id, d)
 	switch {
-	case exists && t.in.Nodes[id].Draining.IsZero(): // it was returned to service
+	case exists && t.in.Nodes[id].Draining.IsZero(): // the node was returned to service
 		delete(r.Drains, id)
 	case stranded:
 		t.stranded[id] = pod
@@ -123,15 +129,15 @@ func (t *Tracker) updateDrain(id string, d *Drain) {
 	}
 }
 
-// findMissingPod finds a pod of the drain's workloads that has no place yet. A workload with fewer pods than before, but
-// none that fails, has been scaled down.
+// findMissingPod finds a pod of the drain's workloads that is not running on a remaining node. A workload with fewer pods than
+// before, but no failing pod, has been scaled down and is not missing any.
 func (t *Tracker) findMissingPod(id string, d *Drain) (kube.Pod, bool) {
 	_, exists := t.instances[id]
 	ready := t.countReadyByWorkload()
 	for _, pod := range t.in.Pods {
 		hasReturned := pod.Ready && pod.Node == d.Node
 		switch {
-		case !slices.Contains(d.Workloads, pod.Workload), t.ignores(pod.Workload):
+		case !slices.Contains(d.Workloads, pod.Workload), t.isIgnored(pod.Workload):
 		case pod.Problem != "" && ready[pod.Workload] < t.Record.Removal.Ready[pod.Workload]:
 			return pod, true
 		case hasReturned && !exists:
@@ -147,7 +153,7 @@ func (t *Tracker) findMissingPod(id string, d *Drain) (kube.Pod, bool) {
 
 func describeStranded(pod kube.Pod) string { return "evicted pod " + pod.Name + " " + pod.Problem }
 
-// remainingNodes are the Ready nodes that are not surplus.
+// remainingNodes returns the Ready nodes that are not surplus.
 func (t *Tracker) remainingNodes() (nodes []kube.Node) {
 	for id, node := range t.in.Nodes {
 		if node.Ready && !t.in.Surplus[id] {
@@ -161,7 +167,8 @@ func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
 	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.Rejects(n) == "" })
 }
 
-// countReadyByWorkload does not go by controller, because each rollout of a Deployment has another one.
+// countReadyByWorkload counts the ready pods of each workload. It does not count by controller, because each rollout of a
+// Deployment creates a new ReplicaSet.
 func (t *Tracker) countReadyByWorkload() map[string]int {
 	ready := map[string]int{}
 	for _, pod := range t.in.Pods {
@@ -172,7 +179,7 @@ func (t *Tracker) countReadyByWorkload() map[string]int {
 	return ready
 }
 
-// workloadsOn returns those with a pod on such a node that is replaced elsewhere if it is evicted.
+// workloadsOn returns the workloads that have a pod on a matching node, and that recreate the pod elsewhere if it is evicted.
 func (t *Tracker) workloadsOn(matches func(kube.Node) bool) map[string]bool {
 	controllers := t.controllersOn(matches)
 	workloads := map[string]bool{}
@@ -194,15 +201,18 @@ func (t *Tracker) isBeingMoved(workload string) bool {
 }
 
 func (t *Tracker) isFailing(workload string) bool {
-	return !t.ignores(workload) && slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Workload == workload && p.Problem != "" })
+	return !t.isIgnored(workload) && slices.ContainsFunc(t.in.Pods, func(p kube.Pod) bool { return p.Workload == workload && p.Problem != "" })
 }
 
-// isHaltCauseGone is false for a workload that only runs again because its node was returned to service.
+// isHaltCauseGone reports whether the reason for the removal's halt no longer applies. It is false for a workload that only
+// runs again because its node was returned to service.
 func (t *Tracker) isHaltCauseGone() bool {
 	r := t.Record.Removal
 	switch {
-	case !t.in.Proceeds, t.acceptsPendingPods(): // the surplus is unknown; the confirmation lasts to the end
-		return false
+	case !t.in.Proceeds:
+		return false // without the plan, the surplus nodes are unknown
+	case t.acceptsPendingPods():
+		return false // the confirmation refers to this halt, and must stay valid until the removal ends
 	case r.Halt.Workload == "":
 		return t.findShortGroup().Code == ""
 	case t.isFailing(r.Halt.Workload):
@@ -213,7 +223,8 @@ func (t *Tracker) isHaltCauseGone() bool {
 	return !t.workloadsOn(func(n kube.Node) bool { return t.in.Surplus[n.Instance] })[r.Halt.Workload]
 }
 
-// findShortGroup finds a group that stays, and has fewer Ready nodes than its minimum. An instance that only runs is no capacity.
+// findShortGroup returns a wait for the first remaining worker group that has fewer Ready nodes than its minimum, or zero if
+// there is none. A running instance without a Ready node does not count.
 func (t *Tracker) findShortGroup() condition.Condition {
 	ready := map[topology.Ref]int{}
 	for id, m := range t.instances {
@@ -231,7 +242,8 @@ func (t *Tracker) findShortGroup() condition.Condition {
 	return condition.Condition{}
 }
 
-// RemovalHalt is zero unless the removal has halted, and no confirmation ends that.
+// RemovalHalt returns the condition of a halted removal. It is zero if the removal has not halted, or if a user has confirmed
+// that it may continue.
 func (t *Tracker) RemovalHalt() condition.Condition {
 	r := t.Record.Removal
 	request, halted := r.Request(t.in.Confirmations)
@@ -247,7 +259,7 @@ func (t *Tracker) AwaitCapacity() condition.Condition {
 	r := &t.Record.Removal
 	switch {
 	case t.in.Err != nil:
-		return t.unknown()
+		return t.healthUnknown()
 	case !r.Halt.At.IsZero():
 		return t.RemovalHalt()
 	case t.findShortGroup().Code == "":
@@ -265,7 +277,7 @@ func (t *Tracker) AwaitCapacity() condition.Condition {
 // AwaitLastBatch returns the zero condition if the pods of all nodes that were drained so far run again.
 func (t *Tracker) AwaitLastBatch() condition.Condition {
 	if t.in.Err != nil {
-		return t.unknown()
+		return t.healthUnknown()
 	}
 	wait := t.RemovalHalt()
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Removal.Drains)) {
@@ -284,7 +296,7 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 	case d == nil, t.acceptsPendingPods():
 		return condition.Condition{}
 	case t.in.Err != nil:
-		return t.unknown()
+		return t.healthUnknown()
 	case stranded:
 		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).Lasting(d.FailingSince, d.FailingSince.Add(d.Limit))
 	case d.Successes < requiredSuccesses:
@@ -293,7 +305,8 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 	return condition.Condition{}
 }
 
-// RecordRemoval notes what runs on an instance that is about to be drained.
+// RecordRemoval records the workloads on an instance that is about to be drained. limit is how long their evicted pods may
+// take to run again.
 func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 	ready := t.countReadyByWorkload()
 	before := map[string]int{}
@@ -303,21 +316,22 @@ func (t *Tracker) RecordRemoval(id string, limit time.Duration) {
 	t.addDrain(id, before, limit)
 }
 
-// addDrain takes the number of ready pods by workload.
+// addDrain starts to track the drain of an instance. before has the number of ready pods of each workload before the drain.
 func (t *Tracker) addDrain(id string, before map[string]int, limit time.Duration) {
 	r := &t.Record.Removal
 	if !t.Record.Active || len(before) == 0 || t.acceptsPendingPods() {
 		return
 	}
-	ensure(&r.Drains)
-	ensure(&r.Ready)
+	initMap(&r.Drains)
+	initMap(&r.Ready)
 	r.Drains[id] = &Drain{Node: t.in.Nodes[id].Name, Workloads: slices.Sorted(maps.Keys(before)), Limit: limit}
 	for workload, count := range before {
 		r.Ready[workload] = max(r.Ready[workload], count)
 	}
 }
 
-// RecordEviction notes that pods are still leaving an instance. Their successors may not exist yet, so the successes start over.
+// RecordEviction records that pods are still leaving an instance. Their replacements may not exist yet, so it resets the
+// drain's count of successes.
 func (t *Tracker) RecordEviction(id string) {
 	if d := t.Record.Removal.Drains[id]; d != nil {
 		d.Successes = 0

@@ -12,41 +12,52 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Tracker is a [Record] brought up to date with one observation. It is not safe for concurrent use.
+// A Tracker is a [Record] that has been updated with one observation. It is not safe for concurrent use.
 type Tracker struct {
 	// Record is to be stored before anything is changed, and again after [Tracker.RecordDrain] and [Tracker.Finish].
 	Record Record
 
 	in        Input
-	instances map[string]topology.Instance // the members, by id
-	// problems are the regressions of this observation by subject, and warnings what was failing before.
+	instances map[string]topology.Instance // the cluster's member instances, by ID
+	// problems has the regressions of this observation, by subject.
 	problems map[string]Problem
+	// warnings describes the failures that are already in the baseline.
 	warnings []string
-	overdue  map[topology.Ref]Cause
-	// stranded has, by instance in [Removal.Drains], one evicted pod that is not running again.
+	// overdue has, by group, the problem that has exceeded its time limit.
+	overdue map[topology.Ref]Cause
+	// stranded has one evicted pod that is not running again for each affected instance in [Removal.Drains].
 	stranded map[string]kube.Pod
 }
 
 // NeedsAddons reports whether [Input.InstalledAddons] must be read for this input.
 func (r Record) NeedsAddons(in Input) bool {
-	return r.Active && len(r.Addons) > 0 || in.Proceeds && !maps.Equal(in.WantedAddons, in.StoredAddons)
+	tracksAddons := r.Active && len(r.Addons) > 0
+	changesAddons := in.Proceeds && !maps.Equal(in.WantedAddons, in.StoredAddons)
+	return tracksAddons || changesAddons
 }
 
-// Observe takes over the record, which the caller must not use again. It counts one success for everything that is healthy,
-// so it is called once in a reconcile.
+// Observe updates the record with an observation, and returns the tracker. The caller must not use the record again. Each call
+// counts one success for every healthy subject, so call it only once per reconcile.
 func Observe(r Record, in Input) *Tracker {
-	t := &Tracker{Record: r, in: in, instances: map[string]topology.Instance{}, problems: map[string]Problem{}, overdue: map[topology.Ref]Cause{}, stranded: map[string]kube.Pod{}}
+	t := &Tracker{
+		Record:    r,
+		in:        in,
+		instances: map[string]topology.Instance{},
+		problems:  map[string]Problem{},
+		overdue:   map[topology.Ref]Cause{},
+		stranded:  map[string]kube.Pod{},
+	}
 	for _, m := range in.Members() {
 		t.instances[m.ID] = m
 	}
-	t.begin()
+	t.syncRollout()
 	for id := range t.instances {
-		if t.Record.Active && t.isStarting(id) && t.Record.Watches[id] == nil {
+		if t.Record.Active && t.isUnvalidated(id) && t.Record.Watches[id] == nil {
 			t.Record.Watches[id] = &Watch{}
 		}
 	}
 	if in.Err != nil {
-		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane }) // no worker can join now
+		t.restartTimers(func(id string) bool { return t.instances[id].Role != topology.ControlPlane }) // no worker can join while the API is down
 		return t
 	}
 	if !t.Record.Baseline.Observed {
@@ -62,30 +73,34 @@ func Observe(r Record, in Input) *Tracker {
 	return t
 }
 
-// begin starts a rollout if one is due, and notes what the plan adds to it.
-func (t *Tracker) begin() {
+// syncRollout starts a new record if a rollout begins, and restarts the attempt after a new commit or a retry. It also records
+// the groups and addons that the plan changes.
+func (t *Tracker) syncRollout() {
 	r := &t.Record
 	in := t.in
-	starts := in.Proceeds && in.Changes && (!r.Active || in.Creates)
-	if firstSeen := !r.Active && !r.Baseline.Observed; starts || firstSeen {
+	appliesChanges := in.Proceeds && in.Changes
+	starts := appliesChanges && (!r.Active || in.Creates)
+	firstSeen := !r.Active && !r.Baseline.Observed
+	if starts || firstSeen {
 		*r = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
-		r.Baseline.Observed = in.Creates // nothing of a new cluster may fail
+		r.Baseline.Observed = in.Creates // a new cluster has an empty baseline, so every failure counts
 	}
-	r.allocate()
+	r.initMaps()
 	if !r.Active || !in.Proceeds {
 		return
 	}
 	halted := slices.ContainsFunc(in.Groups, func(g Group) bool { return g.Halted })
 	if (r.Digest != in.Digest || in.Retries) && !halted {
 		r.Digest = in.Digest
-		t.restartTimers(func(id string) bool { return !t.isStarting(id) })
+		t.restartTimers(func(id string) bool { return !t.isUnvalidated(id) })
 		for _, w := range r.Watches {
 			w.Inherited = true
 		}
 		clear(r.Canaries)
 		clear(r.Causes)
 	}
-	if r.Bake = in.Bake; t.ignores(bakeSubject) {
+	r.Bake = in.Bake
+	if t.isIgnored(bakeSubject) {
 		r.Bake = 0
 	}
 	for _, g := range in.Groups {
@@ -93,11 +108,11 @@ func (t *Tracker) begin() {
 			r.Groups[g.Ref] = len(topology.Members(g.Ref, in.Instances))
 		}
 	}
-	t.noteAddons()
+	t.recordAddons()
 }
 
-// Suspend is for an API that answers but rejects writes. What it says is stale then and no node can register, so health
-// is unknown, and the time counts against no instance.
+// Suspend treats health as unknown, and restarts all time limits. It is for a Kubernetes API that answers but rejects writes:
+// its data is stale and no node can register, so the time must not count against any instance.
 func (t *Tracker) Suspend(why error) {
 	t.in.Err = why
 	clear(t.problems)
@@ -105,9 +120,10 @@ func (t *Tracker) Suspend(why error) {
 	t.restartTimers(func(string) bool { return true })
 }
 
-func (t *Tracker) restartTimers(of func(id string) bool) {
+// restartTimers restarts the time limits of the matching watches and of all drains.
+func (t *Tracker) restartTimers(matches func(id string) bool) {
 	for id, w := range t.Record.Watches {
-		if of(id) {
+		if matches(id) {
 			w.Since = t.in.At
 			w.Successes = 0
 		}
@@ -117,32 +133,41 @@ func (t *Tracker) restartTimers(of func(id string) bool) {
 	}
 }
 
-func (t *Tracker) noteAddons() {
+// recordAddons records each addon whose desired manifest has changed, and forgets the addons that are no longer desired.
+func (t *Tracker) recordAddons() {
 	addons := t.Record.Addons
 	in := t.in
 	maps.DeleteFunc(addons, func(name string, _ Addon) bool { return in.WantedAddons[name] == "" })
 	for name, want := range in.WantedAddons {
-		noted, changed := addons[name]
-		if changed && noted.Want != want || !changed && in.StoredAddons[name] != want {
+		previous := in.StoredAddons[name]
+		if recorded, ok := addons[name]; ok {
+			previous = recorded.Want
+		}
+		if previous != want {
 			addons[name] = Addon{Before: cmp.Or(in.InstalledAddons[name], in.StoredAddons[name]), Want: want}
 		}
 	}
 }
 
+// findProblems fills in t.problems with the regressions of this observation, and t.warnings with the failures that are in the
+// baseline.
 func (t *Tracker) findProblems() {
 	failures := slices.DeleteFunc(health.Validate(t.in.Cluster), func(f health.Failure) bool {
-		return t.ignores(f.Instance.ID) || t.ignores(f.Pod.Workload) || f.Instance.ID == "" && !t.wantsWorkers()
+		ignored := t.isIgnored(f.Instance.ID) || t.isIgnored(f.Pod.Workload)
+		unschedulableByDesign := f.Instance.ID == "" && !t.wantsWorkers()
+		return ignored || unschedulableByDesign
 	})
-	regressions, known := t.Record.Baseline.split(failures)
+	regressions, known := t.Record.Baseline.splitFailures(failures)
 	for _, f := range known {
 		t.warnings = append(t.warnings, f.Summary.Short)
 	}
 	for _, f := range regressions {
-		// A pod that could run anywhere counts against a new node only while nothing else speaks for that node.
-		if f.Instance.ID != "" && (f.Pod.Name == "" || f.Pod.PerNode || t.isStarting(f.Instance.ID)) {
-			t.addProblem(f.Instance.ID, problemOf(f))
+		// A pod that could run on any node is blamed on its node only while that node is new and not validated yet.
+		isNodeSpecific := f.Pod.Name == "" || f.Pod.PerNode
+		if f.Instance.ID != "" && (isNodeSpecific || t.isUnvalidated(f.Instance.ID)) {
+			t.addProblem(f.Instance.ID, newProblem(f))
 		} else {
-			t.addProblem(f.Pod.Workload, problemOf(f))
+			t.addProblem(f.Pod.Workload, newProblem(f))
 		}
 	}
 	if t.Record.Active {
@@ -153,41 +178,43 @@ func (t *Tracker) findProblems() {
 	t.findCheckProblems()
 }
 
-func problemOf(f health.Failure) Problem {
+func newProblem(f health.Failure) Problem {
 	return Problem{
 		Text: f.Summary.Whole, Short: f.Summary.Short, IgnoreAs: cmp.Or(f.Pod.Workload, f.Instance.ID),
 		Node: f.Pod.Name == "", Starting: !f.Pod.IsCrashing(),
 	}
 }
 
-// addProblem keeps the first of a subject.
+// addProblem records a problem, unless the subject already has one or the problem is ignored.
 func (t *Tracker) addProblem(id string, p Problem) {
-	if _, has := t.problems[id]; !has && !t.ignores(p.IgnoreAs) {
+	if _, has := t.problems[id]; !has && !t.isIgnored(p.IgnoreAs) {
 		t.problems[id] = p
 	}
 }
 
-func (t *Tracker) ignores(id string) bool { return id != "" && slices.Contains(t.in.Ignore, id) }
+// isIgnored reports whether quorate.dev/ignore-health lists the subject.
+func (t *Tracker) isIgnored(id string) bool { return id != "" && slices.Contains(t.in.Ignore, id) }
 
-// wantsWorkers is false for a cluster that is scaled to zero, where pods such as CoreDNS cannot be scheduled.
+// wantsWorkers reports whether the cluster should have any worker. Without workers, pods such as CoreDNS cannot be scheduled.
 func (t *Tracker) wantsWorkers() bool {
 	return slices.ContainsFunc(t.in.Groups, func(g Group) bool { return g.Role == topology.Worker && max(g.Min, g.Desired) > 0 }) ||
 		slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() })
 }
 
-// findEvictedProblems reports controllers that have fewer ready pods than before the drain, and a pod that does not work.
-// One without such a pod has been scaled down.
+// findEvictedProblems records a problem for each controller that has fewer ready pods than before the drain, and also a
+// failing pod. A controller without a failing pod has been scaled down.
 func (t *Tracker) findEvictedProblems() {
 	ready := t.countReadyPods()
 	for _, pod := range t.in.Pods {
 		if ready[pod.Controller] < t.Record.Evicted[pod.Controller] && pod.Problem != "" {
-			p := problemOf(health.PodFailure(pod, topology.Instance{}))
+			p := newProblem(health.PodFailure(pod, topology.Instance{}))
 			p.Text = "an evicted pod is not running again: " + p.Text
 			t.addProblem(evictedPrefix+pod.Controller, p)
 		}
 	}
 }
 
+// countReadyPods counts the ready pods of each controller.
 func (t *Tracker) countReadyPods() map[string]int {
 	ready := map[string]int{}
 	for _, pod := range t.in.Pods {
@@ -198,6 +225,7 @@ func (t *Tracker) countReadyPods() map[string]int {
 	return ready
 }
 
+// findAddonProblems records a problem for each changed addon that the control plane has not applied yet.
 func (t *Tracker) findAddonProblems() {
 	if !t.wantsWorkers() {
 		return // kops records an addon only when its pods run
@@ -205,7 +233,9 @@ func (t *Tracker) findAddonProblems() {
 	for name, addon := range t.Record.Addons {
 		p := Problem{Text: "addon " + name + " has not been applied by the control plane", Short: "addon " + name + " is not applied", IgnoreAs: addonPrefix + name}
 		if t.in.AddonsErr != nil {
-			p.Text, p.Short, p.Unknown = "addon "+name+": "+t.in.AddonsErr.Error(), t.in.AddonsErr.Error(), true
+			p.Text = "addon " + name + ": " + t.in.AddonsErr.Error()
+			p.Short = t.in.AddonsErr.Error()
+			p.Unknown = true
 		}
 		if p.Unknown || !addon.isApplied(t.in.InstalledAddons[name]) {
 			t.addProblem(p.IgnoreAs, p)
@@ -213,8 +243,9 @@ func (t *Tracker) findAddonProblems() {
 	}
 }
 
+// findCheckProblems records a problem for each user check that is unknown or has started to fail.
 func (t *Tracker) findCheckProblems() {
-	if !t.in.Proceeds { // the rules are not known, so each check stays as it was
+	if !t.in.Proceeds { // the checks were not evaluated, so each keeps its last result
 		for id, w := range t.Record.Watches {
 			if strings.HasPrefix(id, checkPrefix) {
 				t.addProblem(id, w.Problem)
@@ -234,24 +265,27 @@ func (t *Tracker) findCheckProblems() {
 	}
 }
 
-// isStarting reports whether an instance was launched during the rollout, and has not passed yet.
-func (t *Tracker) isStarting(id string) bool {
+// isUnvalidated reports whether an instance was launched during the rollout, and is not validated yet.
+func (t *Tracker) isUnvalidated(id string) bool {
 	_, exists := t.instances[id]
 	return exists && !t.Record.Baseline.Instances[id] && !t.Record.Validated[id]
 }
 
+// isInstance reports whether a subject is an instance ID. All other subjects contain a slash.
 func isInstance(id string) bool { return !strings.Contains(id, "/") }
 
 // watchStart returns when the time limit of a newly failing subject begins. For an instance that has just launched, that is
-// its launch. Repairs count from there too, and would otherwise halt the rollout before its cause is on record.
+// its launch time. Repairs also count from the launch, and would otherwise halt the rollout before the cause is recorded.
 func (t *Tracker) watchStart(id string) time.Time {
 	launched := t.instances[id].Launched
-	if t.isStarting(id) && t.in.At.Sub(launched) < time.Minute {
+	if t.isUnvalidated(id) && t.in.At.Sub(launched) < time.Minute {
 		return launched
 	}
 	return t.in.At
 }
 
+// updateWatches resets the watch of each failing subject, and counts a success for every other watch. It ends the watches that
+// have enough successes or whose instance is gone.
 func (t *Tracker) updateWatches() {
 	r := &t.Record
 	for id, p := range t.problems {
@@ -262,16 +296,20 @@ func (t *Tracker) updateWatches() {
 		case w.Problem.Unknown != p.Unknown: // the time in which it was unknown does not count against it
 			w = &Watch{Since: t.in.At}
 		}
-		w.Successes, w.Problem, r.Watches[id] = 0, p, w
+		w.Successes = 0
+		w.Problem = p
+		r.Watches[id] = w
 	}
 	for id, w := range r.Watches {
 		if _, failing := t.problems[id]; !failing {
 			w.Successes++
 		}
-		if w.Successes >= requiredSuccesses && t.isStarting(id) {
+		if w.Successes >= requiredSuccesses && t.isUnvalidated(id) {
 			r.Validated[id] = true
 		}
-		if _, exists := t.instances[id]; w.Successes >= requiredSuccesses || isInstance(id) && !exists {
+		_, exists := t.instances[id]
+		instanceGone := isInstance(id) && !exists
+		if w.Successes >= requiredSuccesses || instanceGone {
 			delete(r.Watches, id)
 		}
 	}
@@ -282,7 +320,7 @@ func (t *Tracker) updateWatches() {
 	})
 }
 
-// controllersOn returns the controllers that have a pod on such a node.
+// controllersOn returns the controllers that have a pod on a matching node.
 func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
 	nodes := map[string]bool{}
 	controllers := map[string]bool{}
@@ -297,7 +335,8 @@ func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
 	return controllers
 }
 
-// RecordDrain notes what runs on an instance that is about to be drained and replaced.
+// RecordDrain records the ready pods of each controller on an instance that is about to be drained and replaced. The first
+// instance of a role to be drained becomes its canary.
 func (t *Tracker) RecordDrain(id string) {
 	r := &t.Record
 	m := t.instances[id]
@@ -316,16 +355,19 @@ func (t *Tracker) RecordDrain(id string) {
 	}
 }
 
-// groupOf is zero but for the limit if the instance has no group, as those of Karpenter.
-func (t *Tracker) groupOf(m topology.Instance) Group { return t.group(cmp.Or(m.Group, m.Detached)) }
+// groupOf returns the group that the instance belongs to or was detached from. For an instance without a group, such as one of
+// Karpenter, only the default time limit is set.
+func (t *Tracker) groupOf(m topology.Instance) Group { return t.findGroup(cmp.Or(m.Group, m.Detached)) }
 
-func (t *Tracker) group(ref topology.Ref) Group {
+// findGroup returns the desired group with that reference. If there is none, only the default time limit is set.
+func (t *Tracker) findGroup(ref topology.Ref) Group {
 	if i := slices.IndexFunc(t.in.Groups, func(g Group) bool { return g.Ref == ref }); i >= 0 {
 		return t.in.Groups[i]
 	}
 	return Group{Limit: topology.DefaultReadyWithin}
 }
 
+// updateCanaries advances the bake time of each canary whose replacement is healthy, and resets it for the others.
 func (t *Tracker) updateCanaries() {
 	if !t.in.Proceeds && t.Record.Bake > 0 {
 		return // the checks are not evaluated
@@ -333,15 +375,15 @@ func (t *Tracker) updateCanaries() {
 	for role, c := range t.Record.Canaries {
 		_, exists := t.instances[c.Instance]
 		members := topology.Members(c.Group, t.in.Instances)
-		g := t.group(c.Group)
-		// An instance that was detached before the record began has a successor that the record does not know as new.
-		replaced := t.shortage(g, 0).Code == "" ||
+		g := t.findGroup(c.Group)
+		// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
+		replaced := t.awaitGroupSize(g, 0).Code == "" ||
 			slices.ContainsFunc(members, func(m topology.Instance) bool { return t.Record.Validated[m.ID] && !t.in.Old[m.ID] })
 		switch {
 		case c.Passed:
 		case exists && t.in.Nodes[c.Instance].Draining.IsZero(), g.Desired == 0 && len(members) == 0:
-			delete(t.Record.Canaries, role) // its node was returned to service, or its group is gone: another takes its place
-		case exists || !replaced || len(t.blockers(topology.Instance{})) > 0:
+			delete(t.Record.Canaries, role) // its node was returned to service, or its group is gone; the next drain picks a new canary
+		case exists || !replaced || len(t.replacementBlockers(topology.Instance{})) > 0:
 			c.HealthySince = time.Time{}
 		default:
 			c.HealthySince = cmp.Or(c.HealthySince, t.in.At)
@@ -350,9 +392,9 @@ func (t *Tracker) updateCanaries() {
 	}
 }
 
-// deadline returns when the time limit of a subject began, and when it ends. Workloads and checks get the longest limit of the
-// groups that roll.
-func (t *Tracker) deadline(id string) (since, until time.Time) {
+// timeLimit returns when the time limit of a watched subject began, and when it ends. Workloads and checks get the longest
+// limit among the groups that are rolling.
+func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 	m := t.instances[id]
 	limit := t.groupOf(m).Limit
 	if !isInstance(id) && len(t.in.Groups) > 0 {
@@ -366,41 +408,49 @@ func (t *Tracker) deadline(id string) (since, until time.Time) {
 	return since, since.Add(limit)
 }
 
+// isOverdue reports whether the subject is failing and has exceeded its time limit. A subject whose state is unknown is never
+// overdue.
 func (t *Tracker) isOverdue(id string) bool {
 	if p, failing := t.problems[id]; !failing || p.Unknown {
 		return false
 	}
-	_, until := t.deadline(id)
+	_, until := t.timeLimit(id)
 	return t.in.At.After(until)
 }
 
+// findCauses finds, for each rolling group, the overdue problem that should halt it. A group that has halted keeps its
+// recorded cause.
 func (t *Tracker) findCauses() {
 	for _, g := range t.in.Groups {
 		if !g.Begun {
 			continue
 		}
-		cause := t.instanceCause(g)
-		if !cause.Exists() && t.hasTouchedNodes(g) && t.in.Proceeds {
-			cause = t.clusterCause()
+		cause := t.findInstanceCause(g)
+		if !cause.Exists() && t.hasChangedNodes(g) && t.in.Proceeds {
+			cause = t.findClusterCause()
 		}
-		if t.overdue[g.Ref] = cause; !g.Halted {
+		t.overdue[g.Ref] = cause
+		if !g.Halted {
 			t.Record.Causes[g.Ref] = cause
 		}
 	}
 	maps.DeleteFunc(t.Record.Causes, func(_ topology.Ref, c Cause) bool { return !c.Exists() })
 }
 
-// hasTouchedNodes reports whether the group's roll has launched or drained a node. Until then, it has not broken anything.
-func (t *Tracker) hasTouchedNodes(g Group) bool {
+// hasChangedNodes reports whether the group's rollout has launched, drained or terminated a node. Until then, it cannot have
+// broken anything.
+func (t *Tracker) hasChangedNodes(g Group) bool {
 	_, rolls := t.Record.Groups[g.Ref]
 	return rolls && slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool {
-		return t.groupOf(m).Ref == g.Ref && (m.Gone() || !t.Record.Baseline.Instances[m.ID] || !t.in.Nodes[m.ID].Draining.IsZero())
+		isNew := !t.Record.Baseline.Instances[m.ID]
+		isLeaving := m.Gone() || !t.in.Nodes[m.ID].Draining.IsZero()
+		return t.groupOf(m).Ref == g.Ref && (isNew || isLeaving)
 	})
 }
 
-// instanceCause blames the group's template if more of its new instances are overdue than healthy. One bad instance beside a
-// good one is more likely bad hardware.
-func (t *Tracker) instanceCause(g Group) Cause {
+// findInstanceCause returns a cause if more of the group's new instances are overdue than healthy, which points to the launch
+// template. One bad instance beside a good one is more likely bad hardware.
+func (t *Tracker) findInstanceCause(g Group) Cause {
 	var overdue []string
 	healthy := 0
 	for _, m := range topology.Members(g.Ref, t.in.Instances) {
@@ -417,25 +467,31 @@ func (t *Tracker) instanceCause(g Group) Cause {
 		return Cause{}
 	}
 	id := slices.Min(overdue)
-	since, _ := t.deadline(id)
+	since, _ := t.timeLimit(id)
 	return Cause{Problem: t.problems[id], Instance: id, Since: since}
 }
 
-// clusterCause is a workload or a check that is overdue. Addons are changed before any instance, so rolling back would not
-// help them.
-func (t *Tracker) clusterCause() Cause {
-	undoing := slices.ContainsFunc(t.in.Members(), t.isLeftover)
+// findClusterCause returns the first workload or check that is overdue. It skips addons: they change before any instance does,
+// so rolling instances back would not fix them.
+func (t *Tracker) findClusterCause() Cause {
+	undoing := slices.ContainsFunc(t.in.Members(), t.isFromEarlierCommit)
 	for _, id := range slices.Sorted(maps.Keys(t.problems)) {
-		if !isInstance(id) && !strings.HasPrefix(id, addonPrefix) && t.isOverdue(id) && (!undoing || !t.Record.Watches[id].Inherited) {
-			return Cause{Problem: t.problems[id], Since: t.Record.Watches[id].Since}
+		if isInstance(id) || strings.HasPrefix(id, addonPrefix) || !t.isOverdue(id) {
+			continue
 		}
+		if undoing && t.Record.Watches[id].Inherited {
+			continue // an earlier commit caused it, and its instances are still being replaced
+		}
+		return Cause{Problem: t.problems[id], Since: t.Record.Watches[id].Since}
 	}
 	return Cause{}
 }
 
-// isLeftover reports whether an earlier commit of this rollout launched the instance, and the plan replaces it again.
-func (t *Tracker) isLeftover(m topology.Instance) bool {
+// isFromEarlierCommit reports whether an earlier commit of this rollout launched the instance, and the plan replaces it again.
+// An instance with a launch template from the baseline counts only if it is failing.
+func (t *Tracker) isFromEarlierCommit(m topology.Instance) bool {
 	b := t.Record.Baseline
 	_, failing := t.problems[m.ID]
-	return t.in.Old[m.ID] && !b.Instances[m.ID] && (!b.Templates[m.Template] || failing)
+	isReplacedAgain := t.in.Old[m.ID] && !b.Instances[m.ID]
+	return isReplacedAgain && (!b.Templates[m.Template] || failing)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync"
@@ -27,8 +28,8 @@ import (
 )
 
 func applyCommand() *cobra.Command {
-	var chosen selection
-	var a application
+	var selected selection
+	var a applyOptions
 	c := &cobra.Command{
 		Use:   "apply [PATH…]",
 		Short: "Apply manifests to AWS, and wait until the clusters are ready",
@@ -44,99 +45,115 @@ prints, in --confirm or in quorate.dev/confirm.
 
 Stopping it at any point loses nothing: run it again to continue. Exits 0 on
 success, and 1 if a step failed, a change is forbidden, or there was no progress
-for the time given by --stuck.`,
+for the time given by --progress-deadline.`,
 	}
-	chosen.flags(c)
+	selected.addFlags(c)
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "apply without asking for confirmation")
-	confirmFlag(c, &a.confirmed)
-	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
-	c.Flags().DurationVar(&a.stuck, "stuck", 20*time.Minute, "give up after this long without progress")
-	accessConfig := accessFlags(c, true)
-	c.RunE = func(c *cobra.Command, _ []string) (err error) {
-		a.c = c
-		if err := a.connect(accessConfig()); err != nil {
+	addConfirmFlag(c, &a.confirmed)
+	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
+	c.Flags().DurationVar(&a.progressDeadline, "progress-deadline", 20*time.Minute, "give up after this long without progress")
+	accessConfig := addAccessFlags(c, true)
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		a.cmd = c
+		if err := a.createService(accessConfig()); err != nil {
 			return err
 		}
-		clusters, warnings, err := chosen.clusters(c.Context(), c.ErrOrStderr())
-		for _, a.cluster = range clusters {
-			if err != nil {
-				break
-			}
-			a.warnings = warnings
-			a.cluster = withConfirmations(a.cluster, a.confirmed)
-			err = a.run(c.Context())
+		clusters, warnings, err := selected.loadClusters(c.Context(), c.ErrOrStderr())
+		if err != nil {
+			return err
 		}
-		return err
+		a.warnings = warnings
+		for _, cluster := range clusters {
+			a.cluster = withConfirmations(cluster, a.confirmed)
+			if err := a.applyCluster(c.Context()); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	return c
 }
 
-// application is one run of the apply command.
-type application struct {
-	c            *cobra.Command
-	service      *sync.Service
-	shown        *progress
-	cluster      desired.Cluster
-	warnings     []desired.Problem
-	yes          bool
-	confirmed    []string
-	pause, stuck time.Duration
+// applyOptions holds the flags and the state of quorate apply and quorate restore.
+type applyOptions struct {
+	yes              bool
+	confirmed        []string // the IDs in --confirm
+	interval         time.Duration
+	progressDeadline time.Duration
+
+	cmd      *cobra.Command
+	service  *sync.Service
+	progress *progress
+	cluster  desired.Cluster // the one that is being applied
+	warnings []desired.Problem
 }
 
-func (a *application) connect(reach access.Config) error {
-	known, err := priceTable()
+// createService creates a service without a Git repository, which reports its plans and steps to the progress display.
+func (a *applyOptions) createService(accessConfig access.Config) error {
+	priceTable, err := prices.Bundled()
 	if err != nil {
 		return err
 	}
-	log := slog.New(slog.DiscardHandler) // the progress display says it all
-	a.service, err = sync.New(sync.Config{Access: reach, Prices: known, Version: versionText(), Log: log, Listeners: sync.Listeners{
-		OnPlan: func(p reconcile.Planned) { a.shown.reconcile(len(p.Steps)) },
-		OnStep: func(_ string, o apply.Outcome) { a.shown.outcome(o) },
+	log := slog.New(slog.DiscardHandler) // the progress display replaces the log
+	a.service, err = sync.New(sync.Config{Access: accessConfig, Prices: priceTable, Version: versionText(), Log: log, Listeners: sync.Listeners{
+		OnPlan: func(p reconcile.Planned) { a.progress.startReconcile(len(p.Steps)) },
+		OnStep: func(_ string, o apply.Outcome) { a.progress.recordOutcome(o) },
 	}})
 	return err
 }
 
-func (a *application) run(ctx context.Context) error {
+// applyCluster takes the cluster's lease, prints the plan, asks for confirmation, and reconciles until the cluster has converged.
+func (a *applyOptions) applyCluster(ctx context.Context) error {
 	session, err := a.service.OpenSession(ctx, a.cluster)
 	if errors.Is(err, lease.ErrHeld) {
 		return err
 	}
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
 	defer session.Close(ctx)
-	first, err := session.Plan(ctx, a.cluster)
+	planned, err := session.Plan(ctx, a.cluster)
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
-	if agreed, err := a.agreed(ctx, first); !agreed || err != nil {
+	if agreed, err := a.confirmPlan(ctx, planned); !agreed || err != nil {
 		return err
 	}
 	return a.converge(ctx, session)
 }
 
 // converge reconciles with a progress display, and prints the result.
-func (a *application) converge(ctx context.Context, session *sync.Session) error {
-	a.shown = newProgress(a.c.OutOrStdout(), terminal(a.c))
-	result, err := a.reconciles(ctx, session)
-	a.shown.end()
+func (a *applyOptions) converge(ctx context.Context, session *sync.Session) error {
+	a.progress = newProgress(a.cmd.OutOrStdout(), isTerminal(a.cmd))
+	result, err := a.reconcileUntilDone(ctx, session)
+	a.progress.stop()
 	if last := result.Planned.LastRestore(); last.Phase == restore.Finished && last.Request == a.cluster.Policy.Restore.Text {
-		fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s.\n", last.Describe())
+		fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s.\n", last.Describe())
 	}
-	if err == nil && result.Planned.Gone() {
-		fmt.Fprintf(a.c.OutOrStdout(), "Gone: %s, with %d AWS calls.\n", result.Planned.Ended(), a.service.Calls())
-	} else if drift := result.Planned.ReportedDrift(); err == nil && drift.Code != "" {
-		fmt.Fprintf(a.c.OutOrStdout(), "Applied, apart from drift that is only reported: %s.\n", drift)
-	} else if err == nil {
-		fmt.Fprintf(a.c.OutOrStdout(), "Converged: %d resources as the manifest says, with %d AWS calls.\n", result.Planned.State.Topology.Len(), a.service.Calls())
+	if err != nil {
+		return err
 	}
-	return err
+	a.printSuccess(result.Planned)
+	return nil
 }
 
-// agreed shows the plan and asks, unless there is nothing to change or --yes was given. A
-// plan with a forbidden change is not applied, so the user is not asked about it.
-func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, error) {
-	if err := a.show(p); err != nil {
+func (a *applyOptions) printSuccess(planned reconcile.Planned) {
+	out := a.cmd.OutOrStdout()
+	if planned.Gone() {
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.Ended(), a.service.Calls())
+		return
+	}
+	if drift := planned.ReportedDrift(); drift.Code != "" {
+		fmt.Fprintf(out, "Applied, apart from drift that is only reported: %s.\n", drift)
+		return
+	}
+	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n", planned.State.Topology.Len(), a.service.Calls())
+}
+
+// confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
+// without a prompt if the plan has a forbidden change, or an action that needs --confirm.
+func (a *applyOptions) confirmPlan(ctx context.Context, p reconcile.Planned) (bool, error) {
+	if err := a.printAllowedPlan(p); err != nil {
 		return false, err
 	}
 	if why := p.UnconfirmedAction(); why.Code != "" {
@@ -145,12 +162,12 @@ func (a *application) agreed(ctx context.Context, p reconcile.Planned) (bool, er
 	if a.yes || p.Plan.Empty() {
 		return true, nil
 	}
-	return a.ask(ctx, "Apply?")
+	return a.askForConfirmation(ctx, "Apply?")
 }
 
-// show prints the plan, and fails if it has a forbidden change.
-func (a *application) show(p reconcile.Planned) error {
-	if err := render.Text(a.c.OutOrStdout(), p.Render(a.warnings...), painter(a.c)); err != nil {
+// printAllowedPlan prints the plan, and fails if it has a forbidden change.
+func (a *applyOptions) printAllowedPlan(p reconcile.Planned) error {
+	if err := render.Text(a.cmd.OutOrStdout(), p.Render(a.warnings...), effectPainter(a.cmd)); err != nil {
 		return err
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
@@ -163,27 +180,28 @@ func unconfirmedError(why condition.Condition) error {
 	return fmt.Errorf("nothing was changed: %s; without a commit, give the ID in --confirm", why)
 }
 
-func confirmFlag(c *cobra.Command, ids *[]string) {
+func addConfirmFlag(c *cobra.Command, ids *[]string) {
 	c.Flags().StringSliceVar(ids, "confirm", nil, "confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
 }
 
+// withConfirmations returns a copy of c that is confirmed for ids, as if they were in quorate.dev/confirm.
 func withConfirmations(c desired.Cluster, ids []string) desired.Cluster {
 	c.Policy.Confirm = slices.Concat(c.Policy.Confirm, ids)
 	return c
 }
 
-// answerLimit bounds the question: the lease is ours meanwhile, and the service repairs nothing.
-const answerLimit = 5 * time.Minute
+// promptTimeout limits the wait for an answer. Meanwhile this command holds the cluster's lease, so the service cannot make repairs.
+const promptTimeout = 5 * time.Minute
 
-// ask takes yes for yes. Ctrl-C counts as an answer. Missing input does not:
-// a script that runs this command expects it to apply.
-func (a *application) ask(ctx context.Context, question string) (bool, error) {
-	out := a.c.OutOrStdout()
+// askForConfirmation prompts, and reports whether the answer is "yes". Ctrl-C counts as no. The end of input is an error, because
+// a script that runs this command expects it to apply. So is a timeout.
+func (a *applyOptions) askForConfirmation(ctx context.Context, question string) (bool, error) {
+	out := a.cmd.OutOrStdout()
 	fmt.Fprint(out, question+" Only 'yes' is accepted: ")
 	answers := make(chan string, 1)
 	go func() {
 		defer close(answers)
-		if line, _ := bufio.NewReader(a.c.InOrStdin()).ReadString('\n'); line != "" {
+		if line, _ := bufio.NewReader(a.cmd.InOrStdin()).ReadString('\n'); line != "" {
 			answers <- line
 		}
 	}()
@@ -196,19 +214,20 @@ func (a *application) ask(ctx context.Context, question string) (bool, error) {
 		if strings.TrimSpace(answer) == "yes" {
 			return true, nil
 		}
-	case <-time.After(answerLimit):
+	case <-time.After(promptTimeout):
 		fmt.Fprintln(out)
-		return false, fmt.Errorf("nothing was changed: there was no answer within %s; run it again", printable.Duration(answerLimit))
+		return false, fmt.Errorf("nothing was changed: there was no answer within %s; run it again", printable.Duration(promptTimeout))
 	case <-ctx.Done():
 	}
 	fmt.Fprintln(out, "Nothing was changed.")
 	return false, nil
 }
 
-// reconciles runs until converged or stuck, with a pause behind each reconcile that waits.
-func (a *application) reconciles(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
-	moved := time.Now()
-	last := condition.Condition{}
+// reconcileUntilDone reconciles until the manifests are applied, the work stops, or there is no progress for progressDeadline.
+// A reconcile makes progress if it changes something or waits for a new reason.
+func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Session) (reconcile.Result, error) {
+	lastProgress := time.Now()
+	var lastReason condition.Condition
 	var result reconcile.Result
 	for {
 		result = session.Continue(ctx, a.cluster, a.cluster.Digest, reconcile.Operator{}, result)
@@ -217,28 +236,28 @@ func (a *application) reconciles(ctx context.Context, session *sync.Session) (re
 		case ctx.Err() != nil:
 			return result, errStopped
 		case result.Err != nil:
-			return result, explained(result.Err)
+			return result, explainAWSError(result.Err)
 		case result.Status.Applied:
 			return result, nil
-		case !result.Status.Operation.InFlight: // a refused plan still brings a roll to a safe point
+		case !result.Status.Operation.InFlight: // while in flight, even a refused plan must bring its rollout to a safe point
 			return result, describeStop(result)
 		}
 		why := result.Status.SyncReason()
-		a.shown.waits(why)
-		if report.Acted() || !why.Same(last) {
-			moved = time.Now()
-			last = why
+		a.progress.recordWait(why)
+		if report.Acted() || !why.Same(lastReason) {
+			lastProgress = time.Now()
+			lastReason = why
 		}
-		if time.Since(moved) > a.stuck {
-			return result, fmt.Errorf("no progress for %s: %s", printable.Duration(a.stuck), why)
+		if time.Since(lastProgress) > a.progressDeadline {
+			return result, fmt.Errorf("no progress for %s: %s", printable.Duration(a.progressDeadline), why)
 		}
 		if report.State() != apply.Done {
-			wait(ctx, a.reconcileDelay(result.Memo))
+			sleep(ctx, a.reconcileDelay(result.Memo))
 		}
 	}
 }
 
-// describeStop says why a reconcile has ended with work left, and nothing in flight.
+// describeStop returns the error for a reconcile that ended with changes left, but with no operation in flight.
 func describeStop(result reconcile.Result) error {
 	switch {
 	case result.Status.Sync == status.Paused:
@@ -249,15 +268,16 @@ func describeStop(result reconcile.Result) error {
 	return errors.New(result.Status.SyncReason().String())
 }
 
-// reconcileDelay is the time until the next reconcile.
-func (a *application) reconcileDelay(memo *reconcile.Memo) time.Duration {
+// reconcileDelay returns the time until the next reconcile. It backs off while reconciles see no change.
+func (a *applyOptions) reconcileDelay(memo *reconcile.Memo) time.Duration {
 	if memo.Rolls() {
-		return schedule.Backoff(rolloutInterval(a.c, "pause", a.pause), memo.Unchanged())
+		return schedule.Backoff(rolloutInterval(a.cmd, "interval", a.interval), memo.Unchanged())
 	}
-	return schedule.Backoff(a.pause, memo.Unchanged())
+	return schedule.Backoff(a.interval, memo.Unchanged())
 }
 
-func wait(ctx context.Context, d time.Duration) {
+// sleep waits for d, or until ctx is canceled.
+func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(d):

@@ -67,5 +67,5 @@ func asked(ctx context.Context, out io.Writer, in io.Reader) (bool, error) {
 	c := &cobra.Command{}
 	c.SetIn(in)
 	c.SetOut(out)
-	return (&application{c: c}).ask(ctx, "Apply?")
+	return (&applyOptions{cmd: c}).askForConfirmation(ctx, "Apply?")
 }

@@ -20,12 +20,12 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
-// backupsShown is how many backups of each etcd cluster the table has without --all. etcd-manager keeps about 500.
+// backupsShown is how many backups of each etcd cluster are listed without --all. etcd-manager keeps about 500.
 const backupsShown = 5
 
-// backupsOptions is one run of the backups command.
+// backupsOptions holds the flags of quorate backups.
 type backupsOptions struct {
-	chosen
+	clusterOptions
 	output, backup string
 	verify, all    bool
 }
@@ -52,9 +52,9 @@ the command line or the manifest is invalid.`,
 	f.BoolVar(&x.verify, "verify", false, "download and verify the newest backup of each etcd cluster")
 	f.StringVar(&x.backup, "backup", "", "show or verify only the backup with this name")
 	f.BoolVar(&x.all, "all", false, "show all backups, not only the newest and those with a verification result")
-	x.healthFlags(c)
+	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
-	x.judge(c, x.run)
+	x.runForEachCluster(c, x.run)
 	return c
 }
 
@@ -69,7 +69,7 @@ type backupList struct {
 	Restore *restoreOffer `json:"restore,omitempty"`
 }
 
-// A restoreOffer has the confirmations that restore one backup of etcd main.
+// A restoreOffer has the confirmation IDs that a user needs to restore one backup of etcd main.
 type restoreOffer struct {
 	Backup        string            `json:"backup"`
 	Confirmations []confirm.Request `json:"confirmations"`
@@ -84,14 +84,15 @@ type backupRow struct {
 	Verification *backups.Verification `json:"verification,omitempty"`
 }
 
+// run lists the backups and snapshots of one cluster, and verifies backups if --verify is set.
 func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	client, err := x.access().Backups(ctx, cluster)
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
 	stores, err := client.Load(ctx, cluster.Settings())
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
 	list := backupList{Cluster: cluster.Name, At: client.Now(), Backups: []backupRow{}, Snapshots: []vitals.EtcdSnapshot{}}
 	verified := true
@@ -100,7 +101,7 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 			list.Problems = append(list.Problems, problem.String())
 		}
 		rows := x.listRows(ctx, client, s)
-		if x.verify && (len(rows) == 0 && x.backup == "" || len(rows) > 0 && rows[0].Verification.Outcome != backups.Verified) {
+		if x.hasFailedVerification(rows) {
 			verified = false
 		}
 		list.Backups = append(list.Backups, rows...)
@@ -110,29 +111,45 @@ func (x *backupsOptions) run(ctx context.Context, c *cobra.Command, cluster desi
 	}
 	if x.backup == "" {
 		snapshots, err := x.access().EtcdSnapshots(ctx, cluster)
-		if err != nil { // the backups matter most when EC2 is down
-			list.Problems = append(list.Problems, "cannot list the snapshots: "+explained(err).Error())
+		if err != nil { // still list the backups, which matter most when EC2 is down
+			list.Problems = append(list.Problems, "cannot list the snapshots: "+explainAWSError(err).Error())
 		}
 		list.Snapshots = append(list.Snapshots, snapshots...)
 	}
-	if list.Restore, err = x.offerRestore(ctx, cluster, list.Backups); err != nil {
-		list.Problems = append(list.Problems, "cannot print the confirmation of a restore: "+explained(err).Error())
+	if list.Restore, err = x.buildRestoreOffer(ctx, cluster, list.Backups); err != nil {
+		list.Problems = append(list.Problems, "cannot print the confirmation of a restore: "+explainAWSError(err).Error())
 	}
-	if err = x.write(c.OutOrStdout(), list); err == nil && !verified {
-		return exitError(codeError)
+	if err := x.printList(c.OutOrStdout(), list); err != nil {
+		return err
 	}
-	return err
+	if !verified {
+		return errProblems
+	}
+	return nil
 }
 
-func (x *backupsOptions) write(w io.Writer, list backupList) error {
+// hasFailedVerification reports whether --verify failed for the rows of one etcd cluster. Having no backup is a failure, unless
+// --backup names one, which then belongs to another etcd cluster.
+func (x *backupsOptions) hasFailedVerification(rows []backupRow) bool {
+	if !x.verify {
+		return false
+	}
+	if len(rows) == 0 {
+		return x.backup == ""
+	}
+	return rows[0].Verification.Outcome != backups.Verified
+}
+
+func (x *backupsOptions) printList(w io.Writer, list backupList) error {
 	if x.output == "json" {
 		return writeJSON(w, list)
 	}
 	return list.writeText(w, x.all)
 }
 
-// offerRestore is for the first of the rows that belongs to etcd main, and is not known to be corrupt.
-func (x *backupsOptions) offerRestore(ctx context.Context, cluster desired.Cluster, rows []backupRow) (*restoreOffer, error) {
+// buildRestoreOffer returns the offer for the newest backup of etcd main in rows that is not known to be corrupt, or nil if there
+// is none.
+func (x *backupsOptions) buildRestoreOffer(ctx context.Context, cluster desired.Cluster, rows []backupRow) (*restoreOffer, error) {
 	i := slices.IndexFunc(rows, func(b backupRow) bool {
 		return b.Etcd == "main" && (b.Verification == nil || b.Verification.Outcome != backups.Corrupt)
 	})
@@ -175,7 +192,8 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 	count := map[string]int{}
 	hidden := 0
 	for _, b := range l.Backups {
-		if count[b.Etcd]++; count[b.Etcd] > backupsShown && !all && b.Verification == nil {
+		count[b.Etcd]++
+		if count[b.Etcd] > backupsShown && !all && b.Verification == nil {
 			hidden++
 			continue
 		}
@@ -190,7 +208,7 @@ func (l backupList) writeText(w io.Writer, all bool) error {
 	for _, s := range l.Snapshots {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%d GiB\t%s\t%s\n", printable.Line(s.Etcd), s.ID, printable.Age(max(l.At.Sub(s.Time), 0)), s.SizeGiB, printable.Line(s.Member), s.State)
 	}
-	_ = table.Flush() // it writes to memory
+	_ = table.Flush() // writing to a strings.Builder cannot fail
 	for _, problem := range l.Problems {
 		fmt.Fprintf(&text, "\nwarning: %s\n", printable.Line(problem))
 	}

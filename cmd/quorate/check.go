@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/fatih/color"
@@ -14,13 +13,12 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/internal/cli"
-	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
 func checkCommand() *cobra.Command {
-	var x checking
+	var x checkOptions
 	c := &cobra.Command{
 		Use:     "check [PATH…]",
 		Short:   "Show what is wrong with a cluster, what is running, and who must act",
@@ -48,10 +46,10 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	f.DurationVar(&x.wait, "wait", 0, "retry until the cluster is healthy, for at most this long, e.g. 10m")
 	f.DurationVar(&x.every, "every", 10*time.Second, "interval between retries with --wait")
 	f.StringSliceVar(&x.without, "without", nil, "checks to skip: "+strings.Join(checkup.Checks(), ", "))
-	x.healthFlags(c)
+	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &x.output, "text", "json")
-	x.service.flags(c)
-	x.judge(c, x.run)
+	x.service.addFlags(c)
+	x.runForEachCluster(c, x.checkCluster)
 	runLocally := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if x.service.url == "" {
@@ -70,52 +68,23 @@ quorate check --cluster NAME --state-store s3://BUCKET needs no manifest.`,
 	return c
 }
 
-// chosen are the clusters that a command is about, and how they are reached.
-type chosen struct {
-	selection
-	access func() *access.Provider
-}
-
-func (x *chosen) clusterFlags(c *cobra.Command) {
-	x.selection.flags(c)
-	config := accessFlags(c, true)
-	x.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
-}
-
-// healthFlags is clusterFlags for the commands that also work without valid manifests.
-func (x *chosen) healthFlags(c *cobra.Command) {
-	x.clusterFlags(c)
-	x.healthAccess = x.access
-}
-
-// judges is the annotation of commands whose exit code 1 speaks of a cluster: it is [codeUsage] for their own misuse.
-const judges = "judges"
-
-// judge lets the command do what says something of each cluster.
-func (x *chosen) judge(c *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
-	c.Annotations = map[string]string{judges: "clusters"}
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		return x.each(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error { return run(c.Context(), c, cluster) })
-	}
-}
-
-// checking is one run of the check command.
-type checking struct {
-	chosen
+// checkOptions holds the flags of quorate check.
+type checkOptions struct {
+	clusterOptions
 	output      string
 	wait, every time.Duration
 	without     []string
-	service     remote
+	service     serviceClient
 }
 
-// runRemotely prints the status that a service has of each cluster.
-func (x *checking) runRemotely(c *cobra.Command, args []string) error {
-	if err := x.service.choose(c, args, x.name); err != nil {
+// runRemotely prints the status of each cluster as the service at --server reports it.
+func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
+	if err := x.service.selectCluster(c, args, x.name); err != nil {
 		return err
 	}
-	all, err := x.service.statuses(c.Context(), c.ErrOrStderr())
+	all, err := x.service.fetchStatuses(c.Context(), c.ErrOrStderr())
 	if len(all) > 0 && x.wait > 0 {
-		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.statuses, all, x.wait)
+		all = awaitReady(c.Context(), c.ErrOrStderr(), x.service.fetchStatuses, all, x.wait)
 	}
 	for i, s := range all {
 		if x.output == "json" {
@@ -132,32 +101,34 @@ func (x *checking) runRemotely(c *cobra.Command, args []string) error {
 	case len(all) == 0:
 		return err
 	case err != nil, slices.ContainsFunc(all, isUnhealthy):
-		return exitError(codeError)
+		return errProblems
 	}
 	return nil
 }
 
-func (x *checking) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
-	report, err := x.patiently(ctx, c, cluster)
+func (x *checkOptions) checkCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
+	report, err := x.checkUntilHealthy(ctx, c, cluster)
 	if err != nil {
 		return err
 	}
-	if err := x.print(c, report); err != nil {
+	if err := x.printReport(c, report); err != nil {
 		return err
 	}
 	if !report.Healthy {
-		return exitError(codeError)
+		return errProblems
 	}
 	return nil
 }
 
-// patiently checks until the cluster is healthy or the time is over, and gives what was seen last.
-func (x *checking) patiently(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (checkup.Report, error) {
-	end := time.Now().Add(x.wait)
-	said := ""
+// checkUntilHealthy repeats the checks until the cluster is healthy or --wait expires, and returns the last result. Between
+// attempts it prints a summary whenever that changes.
+func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, cluster desired.Cluster) (checkup.Report, error) {
+	deadline := time.Now().Add(x.wait)
+	lastPrinted := ""
 	for {
-		report, err := x.observe(ctx, cluster)
-		if err == nil && report.Healthy || time.Now().After(end) || ctx.Err() != nil {
+		report, err := x.checkOnce(ctx, cluster)
+		isHealthy := err == nil && report.Healthy
+		if isHealthy || time.Now().After(deadline) || ctx.Err() != nil {
 			return report, err
 		}
 		var text string
@@ -166,31 +137,31 @@ func (x *checking) patiently(ctx context.Context, c *cobra.Command, cluster desi
 		} else {
 			text = report.Sum(checkup.Plain)
 		}
-		if text != said {
+		if text != lastPrinted {
 			fmt.Fprintf(c.ErrOrStderr(), "… %s\n", text)
-			said = text
+			lastPrinted = text
 		}
-		wait(ctx, min(x.every, time.Until(end)))
+		sleep(ctx, min(x.every, time.Until(deadline)))
 	}
 }
 
-func (x *checking) observe(ctx context.Context, cluster desired.Cluster) (checkup.Report, error) {
+func (x *checkOptions) checkOnce(ctx context.Context, cluster desired.Cluster) (checkup.Report, error) {
 	sources, err := x.access().Sources(ctx, cluster)
 	if err != nil {
 		return checkup.Report{}, err
 	}
 	report, err := sources.Check(ctx, cluster, x.without...)
 	if err != nil {
-		return report, explained(err)
+		return report, explainAWSError(err)
 	}
 	return report, nil
 }
 
-func (x *checking) print(c *cobra.Command, report checkup.Report) error {
+func (x *checkOptions) printReport(c *cobra.Command, report checkup.Report) error {
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	return checkup.Text(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return ink(c, severityColors[s], text) })
+	return checkup.Text(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return colorize(c, severityColors[s], text) })
 }
 
 var severityColors = map[checkup.Severity]color.Attribute{

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/render"
@@ -15,17 +16,18 @@ import (
 
 // A commenter posts the result of quorate plan on a pull request, for CI jobs that run without the service.
 type commenter struct {
-	number int
+	number int // of the pull request; 0 if no comment is wanted
 	host   host.Config
 }
 
-func (m *commenter) flags(c *cobra.Command) {
-	f := c.Flags()
-	f.IntVar(&m.number, "pull-request", 0, "post the plan as a comment on this pull request or merge request, or update the comment that is there")
-	f.StringVar(&m.host.Repository, "repo", "", "URL of the repository, for --pull-request")
-	f.StringVar((*string)(&m.host.Kind), "host", "", "type of Git host, such as github, gitlab or gitea (default detected from --repo)")
-	f.StringVar(&m.host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
-	f.StringVar(&m.host.TokenFile, "host-token-file", "", "file with an access token that can comment")
+func (m *commenter) addFlags(c *cobra.Command) {
+	addGroupedFlags(c, groupPullRequests, func(f *pflag.FlagSet) {
+		f.IntVar(&m.number, "pull-request", 0, "post the plan as a comment on this pull request or merge request, or update the comment that is there")
+		f.StringVar(&m.host.Repository, "repo", "", "URL of the repository, for --pull-request")
+		f.StringVar((*string)(&m.host.Kind), "host", "", "type of Git host, such as github, gitlab or gitea (default detected from --repo)")
+		f.StringVar(&m.host.URL, "host-url", "", "base URL of the Git host, if it differs from the repository's")
+		f.StringVar(&m.host.TokenFile, "host-token-file", "", "file with an access token that can comment")
+	})
 	cli.AddCheck(c, func() error {
 		if m.number == 0 && m.host == (host.Config{}) {
 			return nil
@@ -33,15 +35,20 @@ func (m *commenter) flags(c *cobra.Command) {
 		if m.number <= 0 || m.host.Repository == "" || m.host.TokenFile == "" {
 			return errors.New("to post a comment, give all of --pull-request, --repo and --host-token-file")
 		}
-		if kind, _, err := host.Locate(m.host); err != nil || kind != host.Git {
+		kind, _, err := host.Locate(m.host)
+		if err != nil {
 			return err
 		}
-		return errors.New("the type of Git host cannot be detected from --repo; give it with --host")
+		if kind == host.Git {
+			return errors.New("the type of Git host cannot be detected from --repo; give it with --host")
+		}
+		return nil
 	})
 }
 
-// post also lists the problems, so that an older comment never stands for a commit that could not be planned.
-func (m *commenter) post(ctx context.Context, plans []render.Plan, problems string) error {
+// postPlans creates or updates the plan comment. It includes the problems, so that a commit that could not be planned still
+// replaces the plan of an older commit.
+func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems string) error {
 	var body strings.Builder
 	if problems != "" {
 		body.WriteString("### Quorate: problems\n\n")
@@ -50,7 +57,7 @@ func (m *commenter) post(ctx context.Context, plans []render.Plan, problems stri
 		}
 		body.WriteString("\n")
 	}
-	_ = render.Markdown(&body, plans...) // a builder returns no error
+	_ = render.Markdown(&body, plans...) // writing to a strings.Builder cannot fail
 	target, err := host.Open(m.host)
 	if err == nil {
 		err = target.Keep(ctx, m.number, host.StickyComment{Name: "ci-plan", Body: body.String()})

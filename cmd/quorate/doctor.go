@@ -15,7 +15,7 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var d diagnosis
+	var d doctorOptions
 	c := &cobra.Command{
 		Use:   "doctor [PATH…]",
 		Short: "Check that Quorate has the access that it needs to manage clusters",
@@ -32,8 +32,8 @@ Run it where the service will run, with the same credentials and flags.
 Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 2 if the command line or a manifest is invalid.`,
 	}
-	d.selection.flags(c)
-	config := accessFlags(c, true)
+	d.selection.addFlags(c)
+	config := addAccessFlags(c, true)
 	d.access = func() *access.Provider {
 		cfg := config()
 		cfg.ReadOnly = true
@@ -41,37 +41,40 @@ Exits 0 if there are at most warnings, 1 if a check failed or could not run, and
 	}
 	c.Flags().BoolVar(&d.planOnly, "plan-only", false, "check only what quorate plan and quorate run --plan-only need")
 	cli.AddOutputFlag(c, &d.output, "text", "json")
-	d.judge(c, d.run)
+	d.runForEachCluster(c, d.diagnoseCluster)
 	return c
 }
 
-// diagnosis is one run of the doctor command.
-type diagnosis struct {
-	chosen
+// doctorOptions holds the flags of quorate doctor.
+type doctorOptions struct {
+	clusterOptions
 	output   string
 	planOnly bool
 }
 
-func (d *diagnosis) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
+func (d *doctorOptions) diagnoseCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster) error {
 	provider := d.access()
 	report := checkup.Report{Cluster: cluster.Name, Region: cluster.Region, Findings: provider.Diagnose(ctx, cluster, d.planOnly), At: provider.Now()}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	report.Healthy = !slices.ContainsFunc(report.Findings, func(f checkup.Finding) bool { return f.Severity == checkup.Failure || f.Severity == checkup.Unknown })
-	if err := d.print(c, report); err != nil || report.Healthy {
+	if err := d.printReport(c, report); err != nil {
 		return err
 	}
-	return exitError(codeError)
+	if !report.Healthy {
+		return errProblems
+	}
+	return nil
 }
 
-func (d *diagnosis) print(c *cobra.Command, report checkup.Report) error {
+func (d *doctorOptions) printReport(c *cobra.Command, report checkup.Report) error {
 	w := c.OutOrStdout()
 	if d.output == "json" {
 		return writeJSON(w, report)
 	}
 	for _, f := range report.Findings {
-		fmt.Fprintf(w, "%s  %-11s  %s\n", ink(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
+		fmt.Fprintf(w, "%s  %-11s  %s\n", colorize(c, severityColors[f.Severity], fmt.Sprintf("%-7s", f.Severity)), f.Check, printable.Line(f.Message))
 		if f.Action != "" {
 			fmt.Fprintf(w, "%22s→ %s\n", "", printable.Line(f.Action))
 		}

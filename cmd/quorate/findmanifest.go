@@ -16,25 +16,28 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A manifestSummary is what pause and resume need of a Cluster document. The document need not be valid.
+// A manifestSummary has the fields of a Cluster document that are needed to find its state store and to tell whether it is
+// paused. The document does not have to be valid.
 type manifestSummary struct{ file, name, configBase, region, paused string }
 
-// maxSearched bounds the directory entries that are visited: the command may be run in a home directory.
-const maxSearched = 20_000
+// maxSearchedEntries limits the directory entries that are visited, because the command may be run in a large home directory.
+const maxSearchedEntries = 20_000
 
-// findManifest returns a zero summary if no readable file describes the cluster.
+// findManifest searches paths for the cluster's Cluster document, and returns a zero summary if there is none. It fails if two
+// documents have different state stores.
 func findManifest(ctx context.Context, cluster string, paths []string) (found manifestSummary, err error) {
 	for _, root := range paths {
-		files, err := yamlFilesBelow(root)
+		files, err := listYAMLFiles(root)
 		if err != nil {
 			return found, err
 		}
 		for _, file := range files {
-			for _, document := range documentSeparator.Split(string(readIfAbout(ctx, cluster, file)), -1) {
-				m := summarize(document)
-				if m.file = file; m.name != cluster {
+			for _, document := range documentSeparator.Split(string(readIfMentions(ctx, cluster, file)), -1) {
+				m := summarizeManifest(document)
+				if m.name != cluster {
 					continue
 				}
+				m.file = file
 				if found.file != "" && found.configBase != m.configBase {
 					return found, fmt.Errorf("%s and %s put %s into different state stores; choose one with --file or --state-store", found.file, file, cluster)
 				}
@@ -45,9 +48,10 @@ func findManifest(ctx context.Context, cluster string, paths []string) (found ma
 	return found, nil
 }
 
-// readIfAbout returns the manifests of a file that mentions the cluster. Those of a template config are its expanded templates.
-func readIfAbout(ctx context.Context, cluster, file string) []byte {
-	data, _ := os.ReadFile(file) // one that cannot be read describes nothing
+// readIfMentions returns the content of file if it contains the cluster's name, and nil otherwise. For a template configuration,
+// it returns the expanded templates.
+func readIfMentions(ctx context.Context, cluster, file string) []byte {
+	data, _ := os.ReadFile(file) // an unreadable file is skipped
 	if !strings.Contains(string(data), cluster) {
 		return nil
 	}
@@ -63,16 +67,18 @@ func readIfAbout(ctx context.Context, cluster, file string) []byte {
 	return nil
 }
 
-// yamlFilesBelow skips hidden and unreadable folders.
-func yamlFilesBelow(root string) (files []string, err error) {
+// listYAMLFiles returns the YAML files below root, or root itself if it is a file. It skips hidden and unreadable folders.
+func listYAMLFiles(root string) (files []string, err error) {
 	visited := 0
 	err = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-		switch visited++; {
+		visited++
+		isHiddenFolder := err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), ".")
+		switch {
 		case err != nil && path == root:
 			return fmt.Errorf("read manifests: %w", err)
-		case visited > maxSearched:
+		case visited > maxSearchedEntries:
 			return filepath.SkipAll
-		case err != nil, entry.IsDir() && path != root && strings.HasPrefix(entry.Name(), "."):
+		case err != nil, isHiddenFolder && path != root:
 			return filepath.SkipDir
 		case !entry.IsDir() && (path == root || gitrepo.IsYAML(path)):
 			files = append(files, path)
@@ -85,14 +91,14 @@ func yamlFilesBelow(root string) (files []string, err error) {
 var (
 	documentSeparator = regexp.MustCompile(`(?m)^---.*$`)
 	regionOfZone      = regexp.MustCompile(`\bzone"?: *["']?([a-z]{2}(?:-[a-z]+)+-\d+)`)
-	// These read a document whose YAML is broken.
+	// These are the fallback for a document that is not valid YAML.
 	kindLine       = regexp.MustCompile(`(?m)^kind: *["']?(\w+)`)
 	nameLine       = regexp.MustCompile(`(?m)^metadata:.*\n(?:[ \t#].*\n|\n)*?[ \t]+name: *["']?([^\s"']+)`)
 	configBaseLine = regexp.MustCompile(`(?m)^[ \t]+configBase: *["']?([^\s"']+)`)
 )
 
-// summarize returns no name for a document that is no Cluster.
-func summarize(document string) manifestSummary {
+// summarizeManifest extracts the summary from one YAML document. It returns a zero summary if the kind is not Cluster.
+func summarizeManifest(document string) manifestSummary {
 	match := func(pattern *regexp.Regexp) string {
 		if m := pattern.FindStringSubmatch(document); m != nil {
 			return m[1]
@@ -110,7 +116,9 @@ func summarize(document string) manifestSummary {
 		}
 	}
 	if yaml.Unmarshal([]byte(document), &doc) != nil {
-		doc.Kind, doc.Metadata.Name, doc.Spec.ConfigBase = match(kindLine), match(nameLine), match(configBaseLine)
+		doc.Kind = match(kindLine)
+		doc.Metadata.Name = match(nameLine)
+		doc.Spec.ConfigBase = match(configBaseLine)
 	}
 	if doc.Kind != "Cluster" {
 		return manifestSummary{}

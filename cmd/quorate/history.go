@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -12,15 +13,14 @@ import (
 
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/printable"
-
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/view/audit"
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// readTrail reads the trail of a clone.
-func readTrail(dir string) (audit.Trail, *gitrepo.Archive, error) {
-	if strings.Contains(dir, "://") { // which may have a password, so it is not repeated
+// readAuditLog reads the audit log from the Git notes of the clone in dir.
+func readAuditLog(dir string) (audit.Trail, *gitrepo.Archive, error) {
+	if strings.Contains(dir, "://") { // the error omits the URL, which may contain a password
 		return audit.Trail{}, nil, errors.New("--repo takes the folder of a clone, not a URL; clone the repository, and fetch its notes")
 	}
 	archive, err := gitrepo.OpenArchive(dir)
@@ -35,25 +35,31 @@ func readTrail(dir string) (audit.Trail, *gitrepo.Archive, error) {
 	return trail, archive, err
 }
 
-const cloneFlag = "a clone of the repository, with its notes: git fetch origin 'refs/notes/*:refs/notes/*'"
+// historyOptions holds the flags of quorate history.
+type historyOptions struct {
+	repo, since, output string
+	steps, verify       bool
+}
 
 func historyCommand() *cobra.Command {
-	var repo, since, output string
-	var steps bool
+	var o historyOptions
 	c := &cobra.Command{
 		Use:     "history [CLUSTER]",
-		Short:   "Show a cluster's rollouts and other changes from the audit log",
-		Example: "  quorate history ha.example.com --since 36h --steps",
+		Short:   "Show rollouts and other changes from the audit log, or verify the log",
+		Example: "  quorate history ha.example.com --since 36h --steps\n  quorate history --verify --repo clusters",
 		Long: `Show the audit log, which the service writes to the repository's Git notes.
 Each rollout is one entry, with its result. Commands, repairs, refusals,
 corrections of drift and changes of the status, such as an outage, have entries
-of their own. This needs only a clone of the repository. To check the
-log for tampering, run quorate audit verify.`,
+of their own. This needs only a clone of the repository, and works offline.
+
+With --verify, check the whole log for edited, deleted or reordered records
+instead. It prints each finding, and exits 1 if there is any.
+docs/reference/audit-log.md lists what it can and cannot detect.`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
-				trail, _, _ := readTrail(repo) // a clone without notes has its manifests
-				clusters = names(c.Context(), []string{repo})
+				trail, _, _ := readAuditLog(o.repo) // without notes, the manifests still provide names
+				clusters = listClusterNames(c.Context(), []string{o.repo})
 				for _, r := range trail.Records() {
 					clusters = append(clusters, r.Cluster)
 				}
@@ -61,40 +67,76 @@ log for tampering, run quorate audit verify.`,
 			slices.Sort(clusters)
 			return slices.Compact(clusters), cobra.ShellCompDirectiveNoFileComp
 		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if !o.verify {
+				return o.printHistory(c.OutOrStdout(), args)
+			}
+			if len(args) > 0 || o.since != "" || o.steps {
+				return errors.New("--verify checks the whole audit log; it takes no CLUSTER, --since or --steps")
+			}
+			return o.verifyAuditLog(c.OutOrStdout())
+		},
 	}
-	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
-	c.Flags().StringVar(&since, "since", "", "only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
-	c.Flags().BoolVar(&steps, "steps", false, "also show the steps, with their AWS request IDs")
-	cli.AddOutputFlag(c, &output, "text", "json")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		from, err := moment(since, time.Now())
-		if err != nil {
-			return err
-		}
-		trail, _, err := readTrail(repo)
-		if err != nil {
-			return err
-		}
-		records := slices.DeleteFunc(trail.Entries(), func(r audit.Entry) bool {
-			return r.Ended.Before(from) || len(args) == 1 && r.Cluster != args[0]
-		})
-		if output == "json" {
-			return writeJSON(c.OutOrStdout(), slices.Concat([]audit.Entry{}, records))
-		}
-		if len(records) == 0 {
-			_, err := fmt.Fprintf(c.OutOrStdout(), "No record%s in this time.\n", strings.Join(append([]string{""}, args...), " of "))
-			return err
-		}
-		for _, r := range records {
-			printEntry(c.OutOrStdout(), r, steps)
-		}
-		return nil
-	}
+	f := c.Flags()
+	f.StringVar(&o.repo, "repo", ".", "a clone of the repository, with its notes: git fetch origin 'refs/notes/*:refs/notes/*'")
+	f.StringVar(&o.since, "since", "", "only entries that ended after this: a duration such as 36h, or a date or time (2006-01-02, RFC 3339)")
+	f.BoolVar(&o.steps, "steps", false, "also show the steps, with their AWS request IDs")
+	f.BoolVar(&o.verify, "verify", false, "check the audit log for tampering instead of showing it")
+	cli.AddOutputFlag(c, &o.output, "text", "json")
 	return c
 }
 
-// moment reads a duration before now, a date of this computer's time zone, or a time.
-func moment(text string, now time.Time) (time.Time, error) {
+// printHistory prints the entries of the cluster in args, or of all clusters if args is empty.
+func (o *historyOptions) printHistory(w io.Writer, args []string) error {
+	since, err := parseSince(o.since, time.Now())
+	if err != nil {
+		return err
+	}
+	trail, _, err := readAuditLog(o.repo)
+	if len(args) == 1 && isPathArgument(args[0], trail, err) {
+		return errors.New("name a cluster, not a path; give the folder of the clone in --repo")
+	}
+	if err != nil {
+		return err
+	}
+	entries := slices.DeleteFunc(trail.Entries(), func(e audit.Entry) bool {
+		isOtherCluster := len(args) == 1 && e.Cluster != args[0]
+		return e.Ended.Before(since) || isOtherCluster
+	})
+	if o.output == "json" {
+		return writeJSON(w, nonNil(entries))
+	}
+	if len(entries) == 0 {
+		ofCluster := ""
+		if len(args) == 1 {
+			ofCluster = " of " + args[0]
+		}
+		_, err := fmt.Fprintf(w, "No record%s in this time.\n", ofCluster)
+		return err
+	}
+	for _, e := range entries {
+		printEntry(w, e, o.steps)
+	}
+	return nil
+}
+
+// isPathArgument reports whether arg has a slash or is an existing folder. A cluster's manifests are often in a folder of the same
+// name, so a folder does not count if the audit log has that cluster, or if readErr says that the notes are not fetched yet.
+func isPathArgument(arg string, trail audit.Trail, readErr error) bool {
+	if strings.Contains(arg, "/") {
+		return true
+	}
+	isCluster := slices.ContainsFunc(trail.Records(), func(r audit.Record) bool { return r.Cluster == arg })
+	if isCluster || errors.Is(readErr, gitrepo.ErrNoNotes) {
+		return false
+	}
+	info, err := os.Stat(arg)
+	return err == nil && info.IsDir()
+}
+
+// parseSince parses --since: a duration before now, a date in the local time zone, or an RFC 3339 time. It returns the zero
+// time for an empty flag.
+func parseSince(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -111,7 +153,8 @@ func moment(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// printEntry prints one line, and the steps below it. Any user who may push notes may have written the text.
+// printEntry prints one line for the entry and, if steps is set, one for each step. It removes control characters, because any
+// user who can push notes could have written the text.
 func printEntry(w io.Writer, e audit.Entry, steps bool) {
 	author := ""
 	if e.Author != "" {
@@ -124,35 +167,37 @@ func printEntry(w io.Writer, e audit.Entry, steps bool) {
 	}
 	for _, r := range slices.Concat(e.Reconciles, []audit.Record{e.Record}) {
 		for _, s := range r.Steps {
-			fmt.Fprintln(w, printable.Keep(stepLine(s)))
+			fmt.Fprintln(w, printable.Keep(formatStep(s)))
 		}
 	}
 }
 
-// describeEntry says what a rollout changed and how it went, or else counts the steps of the latest reconcile.
+// describeEntry summarizes a rollout: its change, result, duration and approver. For other entries, and for a rollout that
+// has no summary yet, it counts the steps of the latest reconcile.
 func describeEntry(e audit.Entry) string {
 	s := e.Summary
 	switch {
 	case s == nil && len(e.Reconciles) > 0:
-		return summary(e.Reconciles[len(e.Reconciles)-1])
+		return summarizeSteps(e.Reconciles[len(e.Reconciles)-1])
 	case s == nil:
-		return summary(e.Record)
+		return summarizeSteps(e.Record)
 	}
 	r := rollouts.Record{
 		Started: e.Began, Ended: e.Ended, Instances: s.Instances, Replaced: s.Replaced, Removes: s.Removed, Rollbacks: s.Rollbacks,
 		LowestQuorum: rollouts.Quorum{Healthy: s.LowestHealthy, Members: s.Members},
 	}
-	parts := []string{s.Change, coded(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}
+	parts := []string{s.Change, appendCode(e.Reason, e.Code), "took " + r.Duration(), r.Statistics()}
 	if e.Approver != "" {
 		parts = append(parts, "approved by "+e.Approver)
 	}
 	return strings.Join(slices.DeleteFunc(append(parts, e.PullRequest), func(part string) bool { return part == "" }), "; ")
 }
 
-func stepLine(s audit.Step) string {
+// formatStep returns one indented line with a step's result, its quorum check and its AWS request IDs.
+func formatStep(s audit.Step) string {
 	parts := []string{fmt.Sprintf("    %s %s: %s", s.Effect, s.Ref, s.State)}
 	if s.Reason != "" {
-		parts[0] += ", " + coded(s.Reason, s.Code)
+		parts[0] += ", " + appendCode(s.Reason, s.Code)
 	}
 	if q := s.Quorum; q != nil {
 		parts = append(parts, fmt.Sprintf("etcd-%s: %s, %d of %d healthy, %d after, %d needed", q.Cluster, q.Answer, q.HealthyNow, q.Voters, q.HealthyAfter, q.Majority))
@@ -163,11 +208,11 @@ func stepLine(s audit.Step) string {
 	return strings.Join(parts, "; ")
 }
 
-// coded ends a sentence with its code, as a commit status does.
-func coded(reason, code string) string { return strings.TrimSuffix(reason+" ["+code+"]", " []") }
+// appendCode returns "reason [code]", as in a commit status, or only the reason if there is no code.
+func appendCode(reason, code string) string { return strings.TrimSuffix(reason+" ["+code+"]", " []") }
 
-// summary counts the steps by how they ended.
-func summary(r audit.Record) string {
+// summarizeSteps counts a record's steps by state, and adds its reason, as in "3 done, 1 waiting".
+func summarizeSteps(r audit.Record) string {
 	counts := map[string]int{}
 	for _, s := range r.Steps {
 		counts[s.State]++
@@ -185,65 +230,45 @@ func summary(r audit.Record) string {
 		parts = append(parts, fmt.Sprintf("%d not started", r.Behind))
 	}
 	if r.Reason != "" {
-		parts = append(parts, coded(r.Reason, r.Code))
+		parts = append(parts, appendCode(r.Reason, r.Code))
 	}
 	return strings.Join(parts, ", ")
 }
 
-func auditCommand() *cobra.Command {
-	c := &cobra.Command{Use: "audit", Short: "Check the audit log", Example: "  quorate audit verify"}
-	c.AddCommand(verifyCommand())
-	return c
+// verifyAuditLog checks the audit log for tampering, and prints the result. It exits 1 if there is a finding.
+func (o *historyOptions) verifyAuditLog(w io.Writer) error {
+	trail, archive, err := readAuditLog(o.repo)
+	if err != nil {
+		return err
+	}
+	losses, err := archive.Losses(audit.Ref, audit.Root)
+	if err != nil {
+		return err
+	}
+	for _, l := range losses {
+		trail.Losses = append(trail.Losses, audit.Loss(l))
+	}
+	trail.Has = archive.Has
+	findings := trail.Verify()
+	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
+		return err
+	}
+	if len(findings) > 0 {
+		return errProblems
+	}
+	return nil
 }
 
-func verifyCommand() *cobra.Command {
-	var repo, output string
-	c := &cobra.Command{
-		Use:     "verify",
-		Short:   "Detect edited, deleted or reordered records in the audit log",
-		Example: "  quorate audit verify --repo clusters",
-		Long: `Check the audit log in a clone for tampering. This works offline. It prints
-each finding, and exits 1 if there is any. docs/reference/audit-log.md lists what it can and
-cannot detect.`,
-		Args: cobra.NoArgs,
-	}
-	c.Flags().StringVar(&repo, "repo", ".", cloneFlag)
-	cli.AddOutputFlag(c, &output, "text", "json")
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		trail, archive, err := readTrail(repo)
-		if err != nil {
-			return err
-		}
-		losses, err := archive.Losses(audit.Ref, audit.Root)
-		if err != nil {
-			return err
-		}
-		for _, l := range losses {
-			trail.Losses = append(trail.Losses, audit.Loss(l))
-		}
-		trail.Has = archive.Has
-		return printFindings(c, output, trail)
-	}
-	return c
-}
-
-func printFindings(c *cobra.Command, output string, trail audit.Trail) error {
-	found := trail.Verify()
-	heads := trail.Heads()
-	w := c.OutOrStdout()
+// printVerification prints the findings. heads are the last records of the clusters; the text output lists them only if there
+// is no finding.
+func printVerification(w io.Writer, output string, findings []audit.Finding, heads []audit.Link) error {
 	if output == "json" {
-		if err := writeJSON(w, map[string]any{"findings": slices.Concat([]audit.Finding{}, found), "heads": slices.Concat([]audit.Link{}, heads)}); err != nil {
-			return err
-		}
-	} else {
-		for _, f := range found {
-			fmt.Fprintln(w, printable.Line(f.Text))
-		}
+		return writeJSON(w, map[string]any{"findings": nonNil(findings), "heads": nonNil(heads)})
 	}
-	if len(found) > 0 {
-		return exitError(codeError)
+	for _, f := range findings {
+		fmt.Fprintln(w, printable.Line(f.Text))
 	}
-	if output == "text" {
+	if len(findings) == 0 {
 		for _, h := range heads {
 			fmt.Fprintf(w, "%s: ok, the last of %d records is %s\n", h.Cluster, h.Sequence, h.SHA256)
 		}

@@ -14,15 +14,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// policyRequest is what the iam-policy command is asked for.
-type policyRequest struct {
+// iamPolicyOptions holds the flags of quorate iam-policy.
+type iamPolicyOptions struct {
 	selection
-	plan, apply                  bool
-	dir, account, cluster, where string
+	plan, apply                   bool
+	dir, account, cluster, region string
 }
 
 func iamPolicyCommand() *cobra.Command {
-	r := policyRequest{selection: selection{sketched: true}}
+	r := iamPolicyOptions{selection: selection{renderOffline: true}}
 	var files *[]string
 	c := &cobra.Command{
 		Use:     "iam-policy --plan | --apply [PATH…]",
@@ -38,38 +38,40 @@ resources that they reference. Without manifests, limit it with --cluster,
 A managed policy is limited to 6,144 characters, so --apply produces several.
 They are printed one after another, or with --dir written to separate files.`,
 		RunE: func(c *cobra.Command, paths []string) error {
-			if r.paths = append(paths, *files...); len(r.paths) > 0 && r.cluster != "" {
+			r.paths = append(paths, *files...)
+			if len(r.paths) > 0 && r.cluster != "" {
 				return errors.New("use either --cluster (if there is no manifest yet) or paths, not both")
 			}
 			return r.run(c)
 		},
 	}
-	files = fileFlag(c)
+	files = addFileFlag(c)
 	f := c.Flags()
 	f.BoolVar(&r.plan, "plan", false, "print the policy for a read-only role that only plans")
 	f.BoolVar(&r.apply, "apply", false, "print the policy for a role that also applies changes")
 	f.StringVar(&r.cluster, "cluster", "", "cluster name, if there is no manifest yet")
-	f.StringVar(&r.where, "region", "", "region of the cluster named by --cluster")
+	f.StringVar(&r.region, "region", "", "region of the cluster named by --cluster")
 	f.StringVar(&r.account, "account", "", "12-digit AWS account ID")
 	f.StringVar(&r.dir, "dir", "", "write the policies to this folder (quorate-plan-1.json and so on) instead of printing them")
-	stateStoreFlag(c, &r.store)
+	addStateStoreFlag(c, &r.store)
 	c.MarkFlagsOneRequired("plan", "apply")
 	c.MarkFlagsMutuallyExclusive("plan", "apply")
 	return c
 }
 
-func (r policyRequest) run(c *cobra.Command) error {
-	scope, err := r.scope(c)
+// run prints the policies, or writes one file for each to --dir.
+func (r iamPolicyOptions) run(c *cobra.Command) error {
+	scope, err := r.buildScope(c)
 	if err != nil {
 		return err
 	}
-	write := permissions.Plan
+	buildPolicies := permissions.Plan
 	name := "plan"
 	if r.apply {
-		write = permissions.Apply
+		buildPolicies = permissions.Apply
 		name = "apply"
 	}
-	policies, err := write(scope)
+	policies, err := buildPolicies(scope)
 	if err != nil {
 		return err
 	}
@@ -92,20 +94,21 @@ func (r policyRequest) run(c *cobra.Command) error {
 	return nil
 }
 
-// scope is that of the manifests, or of the flags.
-func (r policyRequest) scope(c *cobra.Command) (permissions.Scope, error) {
+// buildScope returns the clusters and resources that the policy is limited to. They come from the manifests or, if no path is
+// given, from the flags.
+func (r iamPolicyOptions) buildScope(c *cobra.Command) (permissions.Scope, error) {
 	scope := permissions.Scope{Account: r.account}
 	if len(r.paths) == 0 {
 		store := strings.TrimSuffix(r.store, "/")
 		if store != "" {
 			store += "/" + cmp.Or(r.cluster, "*")
 		}
-		if r.cluster+r.where+store != "" {
-			scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.where, Folder: store}}
+		if r.cluster != "" || r.region != "" || store != "" {
+			scope.Clusters = []permissions.Cluster{{Name: r.cluster, Region: r.region, Folder: store}}
 		}
 		return scope, nil
 	}
-	clusters, _, err := r.clusters(c.Context(), c.ErrOrStderr())
+	clusters, _, err := r.loadClusters(c.Context(), c.ErrOrStderr())
 	for _, c := range clusters {
 		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Elsewhere: c.Elsewhere(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
 		cluster.Lifecycles = c.Policy.Lifecycles

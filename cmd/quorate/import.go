@@ -18,16 +18,16 @@ import (
 	"github.com/quorate/quorate/sync/access"
 )
 
-// importing is what one import is asked for.
-type importing struct {
-	state, name, dir, region string
+// importOptions holds the flags of quorate import.
+type importOptions struct {
+	store, name, dir, region string
 	force                    bool
 	role, externalID         string
 	overrides                []string
 }
 
 func importCommand() *cobra.Command {
-	i := importing{}
+	i := importOptions{}
 	c := &cobra.Command{
 		Use:     "import --state-store s3://BUCKET/PREFIX --cluster NAME",
 		Short:   "Export the manifests of an existing kops cluster",
@@ -41,7 +41,7 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 		RunE: func(c *cobra.Command, _ []string) error { return i.run(c.Context(), c) },
 	}
 	f := c.Flags()
-	f.StringVar(&i.state, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
+	f.StringVar(&i.store, "state-store", "", "state store: s3://bucket/prefix, or a folder with a copy of one")
 	f.StringVar(&i.name, "cluster", "", "cluster to import (default: list them)")
 	f.StringVar(&i.dir, "dir", ".", "folder in which to create the cluster's folder")
 	f.StringVar(&i.region, "region", cmp.Or(os.Getenv("AWS_REGION"), "us-east-1"), "region in which to look up the bucket's location")
@@ -52,8 +52,9 @@ Exits 1 if the manifests need a correction; the files are still written.`,
 	return c
 }
 
-// lifecycleOverrides is the value for the annotation; empty if there are none.
-func (i importing) lifecycleOverrides() (string, error) {
+// lifecycleOverrides validates the overrides from the flag or the environment, and returns them as the value of the lifecycle
+// annotation. It returns "" if there are none.
+func (i importOptions) lifecycleOverrides() (string, error) {
 	value := strings.Join(i.overrides, ",")
 	source := "--lifecycle-overrides"
 	if value == "" {
@@ -71,22 +72,23 @@ func (i importing) lifecycleOverrides() (string, error) {
 	return strings.Join(entries, ", "), nil
 }
 
-func (i importing) run(ctx context.Context, c *cobra.Command) error {
-	if i.state == "" {
+// run imports the cluster or, without --cluster, lists the clusters in the state store.
+func (i importOptions) run(ctx context.Context, c *cobra.Command) error {
+	if i.store == "" {
 		return errors.New("--state-store is required: s3://bucket/prefix, or a folder")
 	}
 	overrides, err := i.lifecycleOverrides()
 	if err != nil {
 		return err
 	}
-	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.state)
+	store, err := access.New(access.Config{Role: i.role, ExternalID: i.externalID}).Buckets(desired.Cluster{Name: i.name, Region: i.region}).Open(ctx, i.store)
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
 	if i.name == "" {
 		names, err := kopsstore.Clusters(ctx, store)
 		if err != nil {
-			return explained(err)
+			return explainAWSError(err)
 		}
 		for _, name := range names {
 			fmt.Fprintln(c.OutOrStdout(), name)
@@ -95,7 +97,7 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 	}
 	cluster, err := kopsstore.Read(ctx, store, i.name)
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
 	if overrides != "" {
 		if err := cluster.Annotate(desired.LifecycleAnnotation, overrides); err != nil {
@@ -103,10 +105,12 @@ func (i importing) run(ctx context.Context, c *cobra.Command) error {
 		}
 		fmt.Fprintf(c.OutOrStdout(), "set %s: %s\n", desired.LifecycleAnnotation, overrides)
 	}
-	return i.write(c, cluster)
+	return i.writeAndValidate(c, cluster)
 }
 
-func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
+// writeAndValidate writes the cluster's manifests into a folder named after it, and then validates them. It uses the kops version
+// that last updated the cluster, and skips the validation by kops if that version is not available.
+func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Cluster) error {
 	w := c.OutOrStdout()
 	dir := filepath.Join(i.dir, i.name)
 	var files []desired.File
@@ -129,9 +133,9 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	if len(cluster.Untaken) > 0 {
 		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Untaken, ", "))
 	}
-	binary, missing := access.FindKops(c.Context(), cluster.KopsVersion)
-	if missing != nil {
-		fmt.Fprintln(w, "the cluster needs the kops that last updated it:", missing)
+	binary, findKopsErr := access.FindKops(c.Context(), cluster.KopsVersion)
+	if findKopsErr != nil {
+		fmt.Fprintln(w, "the cluster needs the kops that last updated it:", findKopsErr)
 		fmt.Fprintln(w, "kops has not checked the manifests")
 	} else if cluster.KopsVersion != "" {
 		fmt.Fprintf(w, "the cluster needs kops %s, found at %s\n", binary.Version, binary.Path)
@@ -140,7 +144,7 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	var problems []desired.Problem
 	err := withKops(c.Context(), true, func(judge desired.Judge) error {
 		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
-			if missing != nil {
+			if findKopsErr != nil {
 				return built, nil
 			}
 			built.Policy.KopsVersion = cmp.Or(built.Policy.KopsVersion, binary.Version) // another kops may reject what this one wrote
@@ -158,14 +162,14 @@ func (i importing) write(c *cobra.Command, cluster kopsstore.Cluster) error {
 	return nil
 }
 
-// writeFiles writes all or, if one is there and differs, none.
-func (i importing) writeFiles(dir string, files []desired.File) error {
+// writeFiles writes the files into dir. Without --force, it writes nothing if one of them exists with different content.
+func (i importOptions) writeFiles(dir string, files []desired.File) error {
 	for _, f := range files {
-		there, err := os.ReadFile(f.Name)
+		existing, err := os.ReadFile(f.Name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("import %s: %w", i.name, err)
 		}
-		if err == nil && !bytes.Equal(there, f.Data) && !i.force {
+		if err == nil && !bytes.Equal(existing, f.Data) && !i.force {
 			return fmt.Errorf("%s exists and differs; --force overwrites it", f.Name)
 		}
 	}

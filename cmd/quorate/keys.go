@@ -22,32 +22,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An edit changes what a cluster's state store has and Git must not. Like a commit it needs no lease: it says what is
-// wanted, and a reconcile carries that out.
-type edit func(ctx context.Context, word string, cluster desired.Cluster, stores *kopsstore.Buckets) error
+// A storeEditFunc changes keys or secrets in a cluster's state store. choice is the command's first argument. It needs no lease:
+// like a commit, it only changes the desired state, which a later reconcile applies.
+type storeEditFunc func(ctx context.Context, choice string, cluster desired.Cluster, stores *kopsstore.Buckets) error
 
-// edits gives a command with the flags of a cluster its arguments: one of the words, then the paths of one cluster's manifests.
-func (x *chosen) edits(c *cobra.Command, words []string, do edit) *cobra.Command {
-	paths := c.Args
-	c.Use += " " + strings.Join(words, "|") + " [PATH…]"
-	c.ValidArgs, c.Args = words, func(c *cobra.Command, args []string) error {
-		if len(args) == 0 || !slices.Contains(words, args[0]) {
-			return errors.New("the first argument must be one of " + strings.Join(words, ", "))
+// configureStoreEdit makes c take one of choices as its first argument, followed by the paths of one cluster's manifests, and call
+// edit. Call it after addClusterFlags.
+func (x *clusterOptions) configureStoreEdit(c *cobra.Command, choices []string, edit storeEditFunc) *cobra.Command {
+	parsePaths := c.Args
+	c.Use += " " + strings.Join(choices, "|") + " [PATH…]"
+	c.ValidArgs = choices
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 || !slices.Contains(choices, args[0]) {
+			return errors.New("the first argument must be one of " + strings.Join(choices, ", "))
 		}
-		return paths(c, args[1:])
+		return parsePaths(c, args[1:])
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		cluster, _, err := x.cluster(c.Context(), c.ErrOrStderr())
+		cluster, _, err := x.loadSingleCluster(c.Context(), c.ErrOrStderr())
 		if err != nil {
 			return err
 		}
-		return do(c.Context(), args[0], cluster, x.access().WritableBuckets(cluster))
+		return edit(c.Context(), args[0], cluster, x.access().WritableBuckets(cluster))
 	}
 	return c
 }
 
 func secretCommand() *cobra.Command {
-	var x chosen
+	var x clusterOptions
 	c := &cobra.Command{
 		Use:     "secret",
 		Short:   "Store a secret in a cluster's state store",
@@ -57,12 +59,14 @@ does not have to exist yet. The next reconcile applies the secret, except for
 dockerconfig: instances read that at boot, so replace them by setting
 quorate.dev/roll-at.`,
 	}
-	x.clusterFlags(c)
-	cobra.CheckErr(errors.Join(c.Flags().MarkHidden("keys-from-state"), c.Flags().MarkHidden("kubeconfig"), c.Flags().MarkHidden("proxy"))) // it asks no instance
+	x.addClusterFlags(c)
+	for _, name := range []string{"keys-from-state", "kubeconfig", "proxy"} { // this command never connects to the cluster
+		cobra.CheckErr(c.Flags().MarkHidden(name))
+	}
 	from := c.Flags().String("from", "", "`FILE` with the secret, or - for standard input")
 	force := c.Flags().Bool("force", false, "replace the secret if it exists")
 	cobra.CheckErr(c.MarkFlagRequired("from"))
-	return x.edits(c, kopskeys.Secrets, func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+	return x.configureStoreEdit(c, kopskeys.Secrets, func(ctx context.Context, name string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
 		data, err := os.ReadFile(*from)
 		if *from == "-" {
 			data, err = io.ReadAll(c.InOrStdin())
@@ -71,10 +75,12 @@ quorate.dev/roll-at.`,
 			return fmt.Errorf("--from: %w", err)
 		}
 		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "secrets/")
-		if err := kopskeys.PutSecret(ctx, stores, url, name, data, *force); errors.Is(err, fs.ErrExist) {
+		err = kopskeys.PutSecret(ctx, stores, url, name, data, *force)
+		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
-		} else if err != nil {
-			return fmt.Errorf("%s is not written: %w", name, explained(err))
+		}
+		if err != nil {
+			return fmt.Errorf("%s is not written: %w", name, explainAWSError(err))
 		}
 		fmt.Fprintln(c.OutOrStdout(), "wrote", url+name)
 		return nil
@@ -82,7 +88,7 @@ quorate.dev/roll-at.`,
 }
 
 func rotateCommand() *cobra.Command {
-	var x chosen
+	var x clusterOptions
 	c := &cobra.Command{
 		Use:     "rotate",
 		Short:   "Rotate a cluster's certificate authorities, one step at a time",
@@ -96,18 +102,18 @@ etcd loses quorum if its members do not trust each other, so a step is refused
 until the plan has no changes and the control plane is ready. Repeating a step
 changes nothing.`,
 	}
-	x.clusterFlags(c)
-	only := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
-	return x.edits(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
+	x.addClusterFlags(c)
+	keyset := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
+	return x.configureStoreEdit(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
 		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "pki/")
-		written, err := kopskeys.Rotate(ctx, stores, url, *only, func(keysets map[string]string) (map[string]string, error) {
+		written, err := kopskeys.Rotate(ctx, stores, url, *keyset, func(keysets map[string]string) (map[string]string, error) {
 			return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
 		})
 		for _, name := range written {
 			fmt.Fprintln(c.OutOrStdout(), "wrote", name)
 		}
 		if err != nil {
-			return explained(err)
+			return explainAWSError(err)
 		}
 		if len(written) == 0 {
 			fmt.Fprintln(c.OutOrStdout(), "no keyset has a key pair to", step)
@@ -118,7 +124,8 @@ changes nothing.`,
 	})
 }
 
-// rotateKeysets takes a step only if every instance has booted with the keysets as they are.
+// rotateKeysets runs one step of a rotation with kops, and returns the new keysets. It refuses unless every instance has booted with
+// the current keysets.
 func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desired.Cluster, rotation rendering.Rotation) (map[string]string, error) {
 	planner, err := provider.Planner(ctx, cluster)
 	if err != nil {
@@ -135,9 +142,10 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if err != nil {
 		return nil, err
 	}
-	// The plan is empty once the last old instance is gone. If its successor fails, the group steps back to the old keys.
-	rolls := func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" }
-	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), rolls) {
+	// An empty plan is not enough: it is empty as soon as the last old instance is gone. If the replacement then fails, the group
+	// rolls back to the old keys.
+	isRolling := func(marks topology.Tags) bool { return marks[topology.TagRolledFrom] != "" }
+	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), isRolling) {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
 	kops, err := provider.KopsProgram()

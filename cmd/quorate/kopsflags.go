@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/sync/access"
 )
 
-// addKopsFlags adds the flags that say where kops may come from. Each overrides an environment variable.
+// addKopsFlags adds the global flags that control where the kops binary is found. Each overrides an environment variable.
 func addKopsFlags(root *cobra.Command) {
 	flags := []struct{ name, variable, usage string }{
 		{"kops-dir", access.KopsDirVariable, "directory to search first for kops and kops-VERSION"},
@@ -25,14 +25,15 @@ func addKopsFlags(root *cobra.Command) {
 	}
 }
 
-// An environmentFlag sets an environment variable. A flag for a list may be repeated.
+// An environmentFlag is a flag that sets an environment variable. If the variable is a list, repeated flags are joined by commas.
 type environmentFlag struct{ variable, value string }
 
 func (f *environmentFlag) String() string { return f.value }
 func (f *environmentFlag) Type() string   { return "string" }
 
 func (f *environmentFlag) Set(value string) error {
-	if f.value != "" && (f.variable == access.KopsSourcesVariable || f.variable == access.KopsDigestsVariable) {
+	isList := f.variable == access.KopsSourcesVariable || f.variable == access.KopsDigestsVariable
+	if isList && f.value != "" {
 		value = f.value + "," + value
 	}
 	f.value = value

@@ -1,7 +1,7 @@
-// Command quorate answers: which commands does an operator have, and what do they print?
+// Command quorate keeps highly available kops clusters on AWS in sync with a Git repository.
 //
-// It keeps highly available Kubernetes clusters on AWS equal to what a Git repository says. Start with root.go, which
-// lists the commands; each has a file of its name.
+// This package has the flags, the output and the exit codes of the commands. Start with root.go, which lists them. Most are
+// in a file of the same name.
 package main
 
 import (
@@ -15,56 +15,60 @@ import (
 
 func main() { os.Exit(cli.Main(run)) }
 
-// Exit codes. CI knows 2 as "there are changes" from other planners.
+// Exit codes.
 const (
-	codeDone    = 0
-	codeError   = 1
-	codeChanges = 2
-	// codeUsage is of commands whose 1 says something of a cluster.
-	codeUsage = 2
+	exitOK      = 0
+	exitFailure = 1
+	// exitChanges means that a plan has changes, as with terraform plan -detailed-exitcode.
+	exitChanges = 2
+	// exitUsage means an invalid command line or manifest. Only commands with [usageExitAnnotation] use it.
+	exitUsage = 2
 )
 
-// errStopped is what an interrupted command says that has changed something.
+// errStopped is returned by a command that was interrupted after it may have changed something.
 var errStopped = errors.New("stopped; run the command again to continue")
 
-// A clusterError is about a cluster, and not about the command line or the files that it names.
+// A clusterError marks an error as caused by a cluster, and not by the command line or the manifests.
 type clusterError struct{ error }
 
 func (e clusterError) Unwrap() error { return e.error }
 
-func ofCluster(err error) error {
+// asClusterError wraps err in a [clusterError]. It returns nil for nil.
+func asClusterError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return clusterError{err}
 }
 
-// An exitError ends the command with that code, and nothing more to say.
+// An exitError ends the command with that exit code, without printing a message.
 type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
+// run executes a command line, prints its error, and returns the exit code.
 func run(ctx context.Context, args []string) int {
 	root := rootCommand()
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return codeDone
+		return exitOK
 	}
-	if ctx.Err() != nil { // whatever went wrong did so for that
+	if ctx.Err() != nil { // the signal caused the error
 		if !errors.Is(err, errStopped) {
 			err = errors.New("interrupted")
 		}
 		fmt.Fprintln(os.Stderr, "quorate:", err)
 		return cli.ExitInterrupted
 	}
-	code, told := errors.AsType[exitError](err)
-	if !told {
+	code, isReported := errors.AsType[exitError](err)
+	if !isReported {
 		fmt.Fprintln(os.Stderr, "quorate:", err)
-		code = codeError
+		code = exitFailure
 	}
-	if _, ofCluster := errors.AsType[clusterError](err); !ofCluster && c.Annotations[judges] != "" {
-		return codeUsage
+	_, isClusterError := errors.AsType[clusterError](err)
+	if !isClusterError && c.Annotations[usageExitAnnotation] != "" {
+		return exitUsage
 	}
 	return int(code)
 }

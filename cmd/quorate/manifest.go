@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// localManifests are the manifests of the paths on a command line, read as the service reads a commit.
+// localManifests are the manifests under the paths of a command line, parsed in the same way as the service parses a commit.
 type localManifests struct {
 	units    map[string]manifests.Unit
 	clusters []desired.Cluster // of the units without errors
@@ -23,13 +23,15 @@ type localManifests struct {
 	rules    []gitrepo.File // the quorate.yaml files
 }
 
-// readManifests reads files and folders. store is for clusters without a configBase; judge may be nil.
+// readManifests reads the manifests in files and folders. store is the state store for clusters without a configBase. judge
+// adds further validation of each cluster, and may be nil.
 func readManifests(ctx context.Context, store string, judge desired.Judge, paths ...string) (localManifests, error) {
 	listing, rules, err := gitrepo.ListLocal(paths...)
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	m := localManifests{units: (&manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}).Read(listing, store), rules: rules}
+	reader := manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}
+	m := localManifests{units: reader.Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.Valid(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {
@@ -39,27 +41,28 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 	return m, nil
 }
 
-// withKops calls build with a judge that adds what kops has against manifests. If all is set the clusters get what kops
-// makes of them; else it is only asked about those that have an error already.
-func withKops(ctx context.Context, all bool, build func(desired.Judge) error) error {
+// withKops calls build with a judge that validates clusters by running kops offline. If renderAll is set, kops runs for every
+// cluster, and its output is added to the cluster. Otherwise it runs only for clusters that already have an error.
+func withKops(ctx context.Context, renderAll bool, build func(desired.Judge) error) error {
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
 	}
-	var failure error
-	var once sync.Once // clusters are judged in parallel
-	err = build(bootfiles.Judge(ctx, kops, all, func(err error) { once.Do(func() { failure = err }) }))
-	return errors.Join(err, failure)
+	var kopsErr error
+	var once sync.Once // clusters are validated in parallel
+	err = build(bootfiles.Judge(ctx, kops, renderAll, func(err error) { once.Do(func() { kopsErr = err }) }))
+	return errors.Join(err, kopsErr)
 }
 
-// errProblems ends a command whose problems are printed already.
-var errProblems = exitError(codeError)
+// errProblems exits 1 without a message, for a command that has already printed its problems.
+var errProblems = exitError(exitFailure)
 
-// noCluster is for files in which nothing is wrong, because nothing is in them. Warnings may say why.
-func noCluster(paths []string, warnings []desired.Problem) error {
-	var why strings.Builder
+// noClusterError returns the error for paths that have neither a cluster nor an error. It includes the warnings, which may
+// explain why.
+func noClusterError(paths []string, warnings []desired.Problem) error {
+	var details strings.Builder
 	for _, w := range warnings {
-		fmt.Fprint(&why, "\n", w)
+		fmt.Fprint(&details, "\n", w)
 	}
-	return fmt.Errorf("no cluster in %s; a manifest is a .yaml file with a kops document of kind Cluster%s", strings.Join(paths, ", "), why.String())
+	return fmt.Errorf("no cluster in %s; a manifest is a .yaml file with a kops document of kind Cluster%s", strings.Join(paths, ", "), details.String())
 }

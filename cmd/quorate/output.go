@@ -20,28 +20,47 @@ func writeJSON(w io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-// terminal reports whether the command writes to a person's screen.
-func terminal(c *cobra.Command) bool {
+// nonNil returns an empty slice for nil, so that JSON shows [] and not null.
+func nonNil[T any](items []T) []T {
+	if items == nil {
+		return []T{}
+	}
+	return items
+}
+
+// isTerminal reports whether the command's standard output is a terminal.
+func isTerminal(c *cobra.Command) bool {
 	file, ok := c.OutOrStdout().(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// ink colours a text, if the output is to have colours. NO_COLOR is honoured (https://no-color.org).
-func ink(c *cobra.Command, a color.Attribute, text string) string {
-	if when := c.Flag("color").Value.String(); when == "never" || when == "auto" && (!terminal(c) || os.Getenv("NO_COLOR") != "") {
-		return text
+// isColorEnabled evaluates --color. With auto, it honours NO_COLOR (https://no-color.org).
+func isColorEnabled(c *cobra.Command) bool {
+	switch c.Flag("color").Value.String() {
+	case "never":
+		return false
+	case "auto":
+		return isTerminal(c) && os.Getenv("NO_COLOR") == ""
 	}
-	pen := color.New(a)
-	pen.EnableColor()
-	return pen.Sprint(text)
+	return true
 }
 
-var colors = map[diff.Effect]color.Attribute{
+// colorize returns text in the given colour, or unchanged if colour is disabled.
+func colorize(c *cobra.Command, attribute color.Attribute, text string) string {
+	if !isColorEnabled(c) {
+		return text
+	}
+	style := color.New(attribute)
+	style.EnableColor()
+	return style.Sprint(text)
+}
+
+var effectColors = map[diff.Effect]color.Attribute{
 	diff.Create: color.FgGreen, diff.InPlace: color.FgCyan, diff.Roll: color.FgYellow,
 	diff.Replace: color.FgMagenta, diff.Delete: color.FgRed, diff.Retire: color.FgRed, diff.Forbid: color.FgHiRed,
 }
 
-// painter colours effects.
-func painter(c *cobra.Command) render.Painter {
-	return func(effect diff.Effect, text string) string { return ink(c, colors[effect], text) }
+// effectPainter returns a painter that colours each line of a plan by its effect.
+func effectPainter(c *cobra.Command) render.Painter {
+	return func(effect diff.Effect, text string) string { return colorize(c, effectColors[effect], text) }
 }

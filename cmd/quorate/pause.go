@@ -24,7 +24,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-const findingTheStore = `The state store comes from --state-store, or else from the cluster's manifest in
+const stateStoreHelp = `The state store comes from --state-store, or else from the cluster's manifest in
 the current folder or --file (which does not have to be valid), or else from
 stateStore in quorate.yaml or $KOPS_STATE_STORE. You need neither Git nor a
 running service.`
@@ -40,7 +40,7 @@ func pauseCommand() *cobra.Command {
 starts another change. A node replacement in progress continues until it is safe
 to stop. The service records the pause in the audit log.
 
-` + findingTheStore,
+` + stateStoreHelp,
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason for the pause, shown in the cluster's status (required)")
 	cli.AddCheck(c, func() error {
@@ -49,7 +49,7 @@ to stop. The service records the pause in the audit log.
 		}
 		return nil
 	})
-	target.register(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		previous, err := found.store.SetPause(ctx, state.Request{Reason: reason, By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may not be paused: %w", found.name, err)
@@ -78,9 +78,9 @@ comment. A running service continues within its poll interval. Exits 1 if the
 annotation quorate.dev/paused is still set, or if a rollout has halted: both
 need a commit.
 
-` + findingTheStore,
+` + stateStoreHelp,
 	}
-	target.register(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
+	target.configureCommand(c, func(ctx context.Context, out io.Writer, found locatedCluster) error {
 		ended, err := found.store.Resume(ctx, state.Request{By: found.caller, Source: "cli"})
 		if err != nil {
 			return fmt.Errorf("%s may still be paused: %w", found.name, err)
@@ -90,7 +90,7 @@ need a commit.
 		} else {
 			fmt.Fprintf(out, "%s was not paused by quorate pause, the UI or a comment.\n", found.name)
 		}
-		return found.reportWhatWaits(ctx, out)
+		return found.reportRemainingBlockers(ctx, out)
 	})
 	return c
 }
@@ -106,14 +106,16 @@ type pauseTarget struct {
 type locatedCluster struct {
 	name, storeURL string
 	store          *state.Store
-	// manifest is zero if there is none on this host.
+	// manifest is the zero value if no local file describes the cluster.
 	manifest manifestSummary
-	// isNew says that only the manifest knows the cluster.
-	isNew  bool
+	// isNew is true if the cluster has a manifest, but does not exist in the state store yet.
+	isNew bool
+	// caller identifies the user, for the audit log.
 	caller string
 }
 
-func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
+// configureCommand adds the shared flags and the CLUSTER argument to c. The command then locates the cluster and calls run.
+func (t *pauseTarget) configureCommand(c *cobra.Command, run func(context.Context, io.Writer, locatedCluster) error) {
 	f := c.Flags()
 	t.files = f.StringSliceP("file", "f", nil, "manifest or folder of manifests (default the current folder)")
 	f.StringVar(&t.stateStore, "state-store", "", "kops state store of the cluster, s3://BUCKET; with it, no manifest is needed")
@@ -121,30 +123,31 @@ func (t *pauseTarget) register(c *cobra.Command, run func(context.Context, io.Wr
 	f.StringVar(&t.access.Role, "role-arn", "", "IAM role to assume for the cluster's account")
 	f.StringVar(&t.access.ExternalID, "external-id", "", externalIDUsage)
 	c.Args = func(_ *cobra.Command, args []string) error {
-		if len(args) != 1 || !clusterName.MatchString(args[0]) {
+		if len(args) != 1 || !clusterNamePattern.MatchString(args[0]) {
 			return fmt.Errorf("name one cluster, as in: quorate %s ha.example.com", c.Name())
 		}
 		return nil
 	}
 	c.ValidArgsFunction = func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		return names(c.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
+		return listClusterNames(c.Context(), []string{"."}), cobra.ShellCompDirectiveNoFileComp
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		found, err := t.locate(c.Context(), args[0])
+		found, err := t.locateCluster(c.Context(), args[0])
 		if err == nil {
 			err = run(c.Context(), c.OutOrStdout(), found)
 		}
 		if err != nil {
-			return explained(err)
+			return explainAWSError(err)
 		}
 		return nil
 	}
 }
 
-var clusterName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
+var clusterNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
 
-// locate fails unless a manifest or the state store knows the cluster: a misspelt name must not seem to pause anything.
-func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, error) {
+// locateCluster finds and opens the cluster's state store. It fails unless the cluster is in a manifest or in the state store,
+// so that pausing a misspelt name does not appear to succeed.
+func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCluster, error) {
 	found := locatedCluster{name: name}
 	paths := *t.files
 	if len(paths) == 0 {
@@ -156,10 +159,7 @@ func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, 
 			return found, err
 		}
 	}
-	base := found.manifest.configBase
-	if store := stateStore(t.stateStore, cmp.Or(found.manifest.file, paths[0])); store != "" && (base == "" || t.stateStore != "") {
-		base = strings.TrimRight(store, "/") + "/" + name
-	}
+	base := resolveConfigBase(t.stateStore, found.manifest.configBase, cmp.Or(found.manifest.file, paths[0]), name)
 	if base == "" {
 		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET", strings.Join(paths, ", "), name)
 	}
@@ -170,7 +170,10 @@ func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, 
 	if err != nil {
 		return found, err
 	}
-	if found.isNew = !exists; !exists && (found.manifest.file == "" || found.manifest.configBase != "" && found.manifest.configBase != base) {
+	found.isNew = !exists
+	hasManifest := found.manifest.file != ""
+	manifestNamesOtherStore := found.manifest.configBase != "" && found.manifest.configBase != base
+	if !exists && (!hasManifest || manifestNamesOtherStore) {
 		return found, fmt.Errorf("there is no cluster %s in %s; check the name and the state store", name, found.storeURL)
 	}
 	found.caller = callerIdentity(ctx, provider, cluster.Region)
@@ -178,7 +181,8 @@ func (t *pauseTarget) locate(ctx context.Context, name string) (locatedCluster, 
 	return found, err
 }
 
-// callerIdentity falls back to the local user: an outage of STS must not disable the stop button.
+// callerIdentity returns the ARN of the AWS caller. It falls back to the local user and host, because pausing must work during an
+// outage of STS.
 func callerIdentity(ctx context.Context, provider *access.Provider, region string) string {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -192,9 +196,9 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 	return fmt.Sprintf("%s@%s, AWS identity unknown", name, access.Identity("").Host)
 }
 
-// reportWhatWaits prints a restore that has not begun. It fails if quorate.dev/paused is set in the manifest on this host or in the
-// last accepted one.
-func (c locatedCluster) reportWhatWaits(ctx context.Context, out io.Writer) error {
+// reportRemainingBlockers is called after a resume. It warns of a requested restore that may now begin. It fails if a rollout has
+// halted, or if quorate.dev/paused is set in the local or the last accepted manifest.
+func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writer) error {
 	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
 	if accepted.WaitingRestore != "" {
 		fmt.Fprintf(out, "Warning: the manifests ask to restore etcd from %s. That begins now if its confirmation is still valid; see quorate status.\n", printable.Line(accepted.WaitingRestore))
@@ -207,7 +211,8 @@ func (c locatedCluster) reportWhatWaits(ctx context.Context, out io.Writer) erro
 	case err != nil:
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
 	}
-	if stored, _, _ := state.Get[status.Stored](ctx, c.store, status.Document); stored.Status.Operation.Halted { // it is only a hint
+	stored, _, _ := state.Get[status.Stored](ctx, c.store, status.Document) // only a hint, so an error is ignored
+	if stored.Status.Operation.Halted {
 		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s", c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
 	}
 	return nil

@@ -19,7 +19,7 @@ import (
 )
 
 func planCommand() *cobra.Command {
-	var p planning
+	var p planOptions
 	c := &cobra.Command{
 		Use:   "plan [PATH…]",
 		Short: "Compare manifests with AWS and print what would change, in order",
@@ -33,74 +33,78 @@ drift, and 1 on an error or a forbidden change.
 Credentials come from the AWS SDK's default chain: environment variables, shared
 config files or an IAM role. Set AWS_ENDPOINT_URL to use another endpoint.`,
 	}
-	p.selection.flags(c)
-	p.comment.flags(c)
-	c.Flags().BoolVar(&p.bill, "cost", false, "show each resource's monthly cost before and after the change (text output)")
-	confirmFlag(c, &p.confirmed)
-	accessConfig := accessFlags(c, false)
+	p.selection.addFlags(c)
+	p.comment.addFlags(c)
+	c.Flags().BoolVar(&p.showCost, "cost", false, "show each resource's monthly cost before and after the change (text output)")
+	addConfirmFlag(c, &p.confirmed)
+	accessConfig := addAccessFlags(c, false)
 	cli.AddOutputFlag(c, &p.output, "text", "json", "markdown")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		known, err := priceTable()
+		priceTable, err := prices.Bundled()
 		if err != nil {
 			return err
 		}
 		cfg := accessConfig()
 		cfg.ReadOnly = true
 		p.access = access.New(cfg)
-		return p.planAll(c.Context(), c, known)
+		return p.planAll(c.Context(), c, priceTable)
 	}
 	return c
 }
 
-// planning is one run of the plan command.
-type planning struct {
+// planOptions holds the flags and the results of quorate plan.
+type planOptions struct {
 	selection
 	access    *access.Provider
 	output    string
-	bill      bool
+	showCost  bool
 	confirmed []string
-	// comment is used if it has a number.
-	comment commenter
-	plans   []render.Plan
+	comment   commenter
+	// plans collects the plans for the pull request comment.
+	plans []render.Plan
 }
 
-func (p *planning) planAll(ctx context.Context, c *cobra.Command, known prices.Table) error {
+// planAll plans each selected cluster. With --pull-request, it then posts the plans, and all that went to standard error, as a comment.
+func (p *planOptions) planAll(ctx context.Context, c *cobra.Command, priceTable prices.Table) error {
 	var problems strings.Builder
 	if p.comment.number != 0 {
 		c.SetErr(io.MultiWriter(c.ErrOrStderr(), &problems))
 	}
-	err := p.each(ctx, c, func(cluster desired.Cluster, warnings []desired.Problem) error {
-		return p.run(ctx, c, cluster, known, warnings)
+	err := p.forEachCluster(ctx, c, func(cluster desired.Cluster, warnings []desired.Problem) error {
+		return p.planCluster(ctx, c, cluster, priceTable, warnings)
 	})
 	if p.comment.number == 0 || ctx.Err() != nil {
 		return err
 	}
-	if _, printed := errors.AsType[exitError](err); err != nil && !printed {
+	_, isReported := errors.AsType[exitError](err)
+	if err != nil && !isReported {
 		fmt.Fprintln(&problems, err)
 	}
-	return cmp.Or(p.comment.post(ctx, p.plans, problems.String()), err)
+	return cmp.Or(p.comment.postPlans(ctx, p.plans, problems.String()), err)
 }
 
-func (p *planning) run(ctx context.Context, c *cobra.Command, cluster desired.Cluster, known prices.Table, warnings []desired.Problem) error {
+// planCluster prints one cluster's plan. It returns an [exitError] if the plan has changes, drift or a forbidden change.
+func (p *planOptions) planCluster(ctx context.Context, c *cobra.Command, cluster desired.Cluster, priceTable prices.Table, warnings []desired.Problem) error {
 	planner, err := p.access.Planner(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	planner.Prices = known
+	planner.Prices = priceTable
 	planned, err := planner.Plan(ctx, withConfirmations(cluster, p.confirmed))
 	if err != nil {
-		return explained(err)
+		return explainAWSError(err)
 	}
-	shown := planned.Render(warnings...)
-	shown.Bill, p.plans = p.bill, append(p.plans, shown)
-	if err := printPlan(c, p.output, shown); err != nil {
+	rendered := planned.Render(warnings...)
+	p.plans = append(p.plans, rendered)
+	rendered.Bill = p.showCost
+	if err := printPlan(c, p.output, rendered); err != nil {
 		return err
 	}
 	switch {
 	case len(planned.Plan.Forbidden()) > 0:
-		return exitError(codeError)
-	case !planned.Plan.Empty(), len(shown.Drift) > 0:
-		return exitError(codeChanges)
+		return errProblems
+	case !planned.Plan.Empty(), len(rendered.Drift) > 0:
+		return exitError(exitChanges)
 	}
 	return nil
 }
@@ -112,8 +116,8 @@ func printPlan(c *cobra.Command, output string, p render.Plan) error {
 	case "markdown":
 		return render.Markdown(c.OutOrStdout(), p)
 	}
-	return render.Text(c.OutOrStdout(), p, painter(c))
+	return render.Text(c.OutOrStdout(), p, effectPainter(c))
 }
 
-// explained turns an error of AWS into the sentence that helps.
-func explained(err error) error { return errors.New(awsapi.Explain(err)) }
+// explainAWSError replaces an error of the AWS SDK with a message for the user. The result does not wrap err.
+func explainAWSError(err error) error { return errors.New(awsapi.Explain(err)) }

@@ -13,9 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// progress shows reconciles while they go on: a line for each step done and for each new reason to wait, and at the foot
-// of a terminal a bar with how many steps of this reconcile are done, and what is waited for. Its methods may be called
-// from several goroutines at once.
+// progress displays the progress of quorate apply. It prints a line for each finished step and each new reason to wait. On a
+// terminal it also draws a bar with the steps of the current reconcile and the reason to wait. It is safe for concurrent use.
 type progress struct {
 	w io.Writer
 	// screen and bar are nil without a terminal.
@@ -24,25 +23,26 @@ type progress struct {
 
 	mu                      sync.Mutex
 	reconciles, steps, done int
-	reason                  string              // of now
-	told                    condition.Condition // last
+	reason                  string              // the current reason to wait
+	lastPrinted             condition.Condition // the last reason that got a line of its own
 }
 
-// barWidth is that of the bar itself; the words beside it share the rest of the line.
+// barWidth is the width of the bar in columns, without the text on either side.
 const barWidth = 24
 
 func newProgress(w io.Writer, terminal bool, options ...mpb.ContainerOption) *progress {
 	p := &progress{w: w}
 	if terminal {
 		p.screen = mpb.New(append(options, mpb.WithOutput(w))...)
-		p.w = p.screen // which draws the bar anew below each line
+		p.w = p.screen // it redraws the bar below each line
 		p.bar = p.screen.AddBar(0, mpb.BarRemoveOnComplete(), mpb.BarWidth(barWidth),
-			mpb.PrependDecorators(decor.Any(p.count)), mpb.AppendDecorators(decor.Any(p.why)))
+			mpb.PrependDecorators(decor.Any(p.formatCount)), mpb.AppendDecorators(decor.Any(p.formatReason)))
 	}
 	return p
 }
 
-func (p *progress) count(decor.Statistics) string {
+// formatCount returns the text to the left of the bar.
+func (p *progress) formatCount(decor.Statistics) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.steps == 0 {
@@ -51,25 +51,25 @@ func (p *progress) count(decor.Statistics) string {
 	return fmt.Sprintf("reconcile %d: %d of %d done", p.reconciles, p.done, p.steps)
 }
 
-// why is cut to what the line has left.
-func (p *progress) why(s decor.Statistics) string {
+// formatReason returns the text to the right of the bar: the reason to wait, shortened to fit the line.
+func (p *progress) formatReason(s decor.Statistics) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	room := s.AvailableWidth - barWidth - 4
-	if p.reason == "" || room < 10 {
+	available := s.AvailableWidth - barWidth - 4
+	if p.reason == "" || available < 10 {
 		return ""
 	}
-	return printable.Shorten(p.reason, room)
+	return printable.Shorten(p.reason, available)
 }
 
-// change changes the numbers, and shows them and the line that there is to tell. The bar may be asking for its words at
-// the same time, and answers to nothing until it has them: never call it under the lock.
-func (p *progress) change(change func() (line string)) {
+// update calls change with the lock, prints the line that it returns, if any, and redraws the bar. The bar must be called without
+// the lock: it may be waiting for the lock in formatCount or formatReason, which would deadlock.
+func (p *progress) update(change func() (line string)) {
 	p.mu.Lock()
 	line := change()
 	steps := max(p.steps, 1)
 	done := p.done
-	if p.steps == 0 { // all is done
+	if p.steps == 0 { // nothing is left to do, so show a full bar
 		done = 1
 	}
 	p.mu.Unlock()
@@ -82,23 +82,23 @@ func (p *progress) change(change func() (line string)) {
 	}
 }
 
-// reconcile begins the next reconcile, which has so many steps. It keeps the reason until there is a new one: most that
-// wait go on waiting.
-func (p *progress) reconcile(steps int) {
-	p.change(func() string {
-		p.reconciles = p.reconciles + 1
+// startReconcile resets the bar for a reconcile with the given number of steps. It keeps the reason to wait, which usually still
+// applies.
+func (p *progress) startReconcile(steps int) {
+	p.update(func() string {
+		p.reconciles++
 		p.steps = steps
 		p.done = 0
 		return ""
 	})
 }
 
-// outcome is the end of one step.
-func (p *progress) outcome(o apply.Outcome) {
-	p.change(func() string {
+// recordOutcome shows the outcome of one step.
+func (p *progress) recordOutcome(o apply.Outcome) {
+	p.update(func() string {
 		switch o.State {
 		case apply.Done:
-			p.done = p.done + 1
+			p.done++
 			p.reason = ""
 			return fmt.Sprintf("%s %s", o.Effect, o.Ref)
 		case apply.Waiting:
@@ -109,20 +109,20 @@ func (p *progress) outcome(o apply.Outcome) {
 	})
 }
 
-// waits is the end of a reconcile that could not finish, and why.
-func (p *progress) waits(why condition.Condition) {
-	p.change(func() string {
+// recordWait shows why a reconcile could not finish. It prints the reason only if it differs from the last one printed.
+func (p *progress) recordWait(why condition.Condition) {
+	p.update(func() string {
 		p.reason = why.String()
-		if why.Code == "" || why.Same(p.told) {
+		if why.Code == "" || why.Same(p.lastPrinted) {
 			return ""
 		}
-		p.told = why
-		return "… " + p.reason // whole, for the bar has room for its beginning only
+		p.lastPrinted = why
+		return "… " + p.reason // in full, because the bar shows only the beginning
 	})
 }
 
-// end leaves the screen to others.
-func (p *progress) end() {
+// stop removes the bar, so that other output can follow.
+func (p *progress) stop() {
 	if p.bar != nil {
 		p.bar.Abort(true)
 		p.screen.Wait()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -10,60 +11,89 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/internal/cli"
 )
 
 func renderCommand() *cobra.Command {
-	var chosen selection
+	var selected selection
+	var resources bool
+	var output string
 	c := &cobra.Command{
-		Use:     "render [PATH…]",
-		Short:   "Print manifests with their templates expanded",
-		Example: "  quorate render clusters/dev\n  quorate render clusters --cluster dev.example.com",
+		Use:   "render [PATH…]",
+		Short: "Print manifests with their templates expanded, or their AWS resources",
+		Example: `  quorate render clusters/dev
+  quorate render clusters --cluster dev.example.com
+  quorate render clusters/ha.example.com --resources --output json`,
 		Long: `Print the manifests (by default those under the current folder) as Quorate reads
 them: first a cluster's templates, expanded as by kops toolbox template, then
 its other files. Invalid manifests are printed too, because errors in templates
 refer to line numbers in this output for a single cluster. Problems go to
-standard error. Exits 1 on an error.`,
+standard error. Exits 1 on an error.
+
+With --resources, print the AWS resources that one cluster's manifests describe,
+without calling AWS. Manifests do not contain the account ID; set AWS_ACCOUNT_ID
+to supply it.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			m, err := readManifests(c.Context(), stateStore(chosen.store, chosen.paths[0]), nil, chosen.paths...)
-			if err != nil {
-				return err
+			if resources {
+				return renderResources(c, &selected, output)
 			}
-			var files []desired.File
-			var problems []desired.Problem
-			for _, path := range slices.Sorted(maps.Keys(m.units)) {
-				if u := m.units[path]; chosen.name == "" || slices.Contains(u.Names, chosen.name) {
-					files, problems = append(files, u.Files...), append(problems, u.Errors()...)
-				}
-			}
-			if err := printDocuments(c.OutOrStdout(), files); err != nil {
-				return err
-			}
-			for _, p := range problems {
-				fmt.Fprintln(c.ErrOrStderr(), p)
-			}
-			switch {
-			case len(problems) > 0:
-				return errProblems
-			case len(files) > 0:
-				return nil
-			case chosen.name != "":
-				return fmt.Errorf("no cluster %s can be read in %s", chosen.name, chosen.where())
-			}
-			return noCluster(chosen.paths, m.problems)
+			return renderManifests(c, &selected)
 		},
 	}
-	chosen.flags(c)
+	selected.addFlags(c)
+	c.Flags().BoolVar(&resources, "resources", false, "print the cluster's AWS resources instead of its manifests")
+	cli.AddOutputFlag(c, &output, "text", "json")
+	c.Flag("output").Usage = "how to print --resources: text, json"
+	cli.AddCheck(c, func() error {
+		if c.Flags().Changed("output") && !resources {
+			return errors.New("--output needs --resources: manifests are always printed as YAML")
+		}
+		return nil
+	})
 	return c
 }
 
-// printDocuments writes files as one YAML stream. Nothing precedes the first, so its lines keep their numbers.
+// renderManifests prints the expanded manifests of the selected clusters, even if they are invalid, and then their errors.
+func renderManifests(c *cobra.Command, selected *selection) error {
+	m, err := readManifests(c.Context(), resolveStateStore(selected.store, selected.paths[0]), nil, selected.paths...)
+	if err != nil {
+		return err
+	}
+	var files []desired.File
+	var problems []desired.Problem
+	for _, path := range slices.Sorted(maps.Keys(m.units)) {
+		unit := m.units[path]
+		if selected.name == "" || slices.Contains(unit.Names, selected.name) {
+			files = append(files, unit.Files...)
+			problems = append(problems, unit.Errors()...)
+		}
+	}
+	if err := printDocuments(c.OutOrStdout(), files); err != nil {
+		return err
+	}
+	for _, p := range problems {
+		fmt.Fprintln(c.ErrOrStderr(), p)
+	}
+	switch {
+	case len(problems) > 0:
+		return errProblems
+	case len(files) > 0:
+		return nil
+	case selected.name != "":
+		return fmt.Errorf("no cluster %s can be read in %s", selected.name, selected.describePaths())
+	}
+	return noClusterError(selected.paths, m.problems)
+}
+
+// printDocuments writes files as one YAML stream. There is no separator before the first file, so its line numbers stay the same.
 func printDocuments(w io.Writer, files []desired.File) error {
 	var out bytes.Buffer
 	for i, f := range files {
 		if i > 0 {
 			out.WriteString("---\n")
 		}
-		if out.Write(f.Data); !bytes.HasSuffix(f.Data, []byte("\n")) {
+		out.Write(f.Data)
+		if !bytes.HasSuffix(f.Data, []byte("\n")) {
 			out.WriteByte('\n')
 		}
 	}

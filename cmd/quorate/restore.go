@@ -16,9 +16,9 @@ import (
 )
 
 func restoreCommand() *cobra.Command {
-	var chosen selection
+	var selected selection
 	var from string
-	a := application{stuck: time.Hour} // the restore itself asks for an operator after 30 minutes
+	a := applyOptions{progressDeadline: time.Hour} // longer than the 30 minutes after which a restore reports that it is stuck
 	c := &cobra.Command{
 		Use:   "restore [PATH…] --from BACKUP|TIME",
 		Short: "Restore etcd from a backup without a commit",
@@ -38,29 +38,29 @@ ask. --yes is enough only if quorum is lost, and --from was never restored.
 Ctrl-C cancels the restore if it has not begun. After that, run the command
 again, or leave the rest to the service.`,
 	}
-	chosen.flags(c)
+	selected.addFlags(c)
 	c.Flags().StringVar(&from, "from", "", "a backup of etcd main as quorate backups lists it, or a time to restore the last backup before it")
 	c.Flags().BoolVarP(&a.yes, "yes", "y", false, "restore without asking, if etcd has lost quorum")
-	confirmFlag(c, &a.confirmed)
-	c.Flags().DurationVar(&a.pause, "pause", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
-	accessConfig := accessFlags(c, true)
+	addConfirmFlag(c, &a.confirmed)
+	c.Flags().DurationVar(&a.interval, "interval", 5*time.Second, "interval between reconciles while waiting; if not set, doubled during a rollout")
+	accessConfig := addAccessFlags(c, true)
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
 		if from == "" {
 			return errors.New("--from is required: give a backup that quorate backups lists, or a time such as 2026-11-21T22:00:00Z")
 		}
-		if a.cluster, a.warnings, err = chosen.cluster(c.Context(), c.ErrOrStderr()); err != nil {
+		if a.cluster, a.warnings, err = selected.loadSingleCluster(c.Context(), c.ErrOrStderr()); err != nil {
 			return err
 		}
 		if a.cluster.Policy.Restore, err = a.cluster.ParseRestore(from); err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
-		a.c = c
-		if err := a.connect(accessConfig()); err != nil {
+		a.cmd = c
+		if err := a.createService(accessConfig()); err != nil {
 			return err
 		}
 		planner, err := a.service.Planner(c.Context(), a.cluster)
 		if err != nil {
-			return explained(err)
+			return explainAWSError(err)
 		}
 		a.cluster = withConfirmations(a.cluster, a.confirmed)
 		id, err := a.startRestore(c.Context(), planner)
@@ -75,40 +75,42 @@ again, or leave the rest to the service.`,
 	return c
 }
 
-// startRestore returns the ID of the restore if that may be on record, also from an earlier run.
-func (a *application) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
+// startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the confirmation ID,
+// even with an error, if the restore may be recorded in the state store. Otherwise the ID is empty.
+func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
 	last, err := planner.LoadLastRestore(ctx, a.cluster)
 	if err != nil {
-		return "", explained(err)
+		return "", explainAWSError(err)
 	}
-	isSame := last.Request == a.cluster.Policy.Restore.Text && (len(a.confirmed) == 0 || slices.Contains(a.confirmed, last.Confirmation))
-	if isSame && last.InProgress() {
-		fmt.Fprintf(a.c.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
+	isSameBackup := last.Request == a.cluster.Policy.Restore.Text
+	isSameConfirmation := len(a.confirmed) == 0 || slices.Contains(a.confirmed, last.Confirmation)
+	if isSameBackup && isSameConfirmation && last.InProgress() {
+		fmt.Fprintf(a.cmd.OutOrStdout(), "Continuing the restore that started at %s.\n", last.Started.UTC().Format(time.RFC3339))
 		return last.Confirmation, nil
 	}
 	planned, id, err := a.planConfirmedRestore(ctx, planner)
 	if id == "" || err != nil {
 		return "", err
 	}
-	fmt.Fprintln(a.c.OutOrStdout(), "Verifying the backups.")
+	fmt.Fprintln(a.cmd.OutOrStdout(), "Verifying the backups.")
 	if err := planner.QueueRestore(ctx, &planned, func(context.Context) error { return nil }); err != nil {
-		return id, explained(err)
+		return id, explainAWSError(err)
 	}
 	if forbidden := planned.Plan.Forbidden(); len(forbidden) > 0 {
 		return "", fmt.Errorf("nothing was changed: %s", forbidden[0].Reason)
 	}
-	fmt.Fprintln(a.c.OutOrStdout(), "The backups are good. Starting the restore.")
+	fmt.Fprintln(a.cmd.OutOrStdout(), "The backups are good. Starting the restore.")
 	return id, nil
 }
 
 // planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. id is empty if the operator declines.
-func (a *application) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (planned reconcile.Planned, id string, err error) {
+func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (planned reconcile.Planned, id string, err error) {
 	request := a.cluster
 	request.Policy.Restore.Again = true
 	if planned, err = planner.Plan(ctx, request); err != nil {
-		return planned, "", explained(err)
+		return planned, "", explainAWSError(err)
 	}
-	if err := a.show(planned); err != nil {
+	if err := a.printAllowedPlan(planned); err != nil {
 		return planned, "", err
 	}
 	if why := planned.Cluster.Policy.Paused; why != "" {
@@ -120,11 +122,11 @@ func (a *application) planConfirmedRestore(ctx context.Context, planner reconcil
 		}
 		a.cluster = withConfirmations(a.cluster, []string{id})
 		request = withConfirmations(request, []string{id})
-		if planned, err = planner.Plan(ctx, request); err != nil { // the answer may have taken minutes
-			return planned, "", explained(err)
+		if planned, err = planner.Plan(ctx, request); err != nil { // plan again, because the prompt may have taken minutes
+			return planned, "", explainAWSError(err)
 		}
 		if len(planned.Plan.Forbidden()) > 0 {
-			return planned, "", a.show(planned)
+			return planned, "", a.printAllowedPlan(planned)
 		}
 	}
 	if why := planned.UnconfirmedAction(); why.Code != "" {
@@ -133,15 +135,16 @@ func (a *application) planConfirmedRestore(ctx context.Context, planner reconcil
 	return planned, listRestoreRequests(planned)[0].ID, nil
 }
 
-// listRestoreRequests has at least one for a plan that asks for a restore and is not refused.
+// listRestoreRequests returns the plan's confirmation requests for a restore. There is at least one if the plan asks for a
+// restore and is not refused, and two if it is unknown whether etcd has quorum.
 func listRestoreRequests(p reconcile.Planned) []confirm.Request {
 	return slices.DeleteFunc(slices.Clone(p.Confirmations()), func(r confirm.Request) bool {
 		return r.Action != confirm.Restore && r.Action != confirm.Overwrite
 	})
 }
 
-// askToRestore returns the ID that the operator agrees to; empty if they decline.
-func (a *application) askToRestore(ctx context.Context, planned reconcile.Planned) (string, error) {
+// askToRestore returns the confirmation ID that the operator accepts, by --yes or at the prompt. It is empty if they decline.
+func (a *applyOptions) askToRestore(ctx context.Context, planned reconcile.Planned) (string, error) {
 	requests := listRestoreRequests(planned)
 	first := requests[0]
 	switch {
@@ -156,55 +159,57 @@ func (a *application) askToRestore(ctx context.Context, planned reconcile.Planne
 	case a.yes:
 		return first.ID, nil
 	}
-	if agreed, err := a.ask(ctx, "Do you want to "+first.Effect+"?"); !agreed || err != nil {
+	if agreed, err := a.askForConfirmation(ctx, "Do you want to "+first.Effect+"?"); !agreed || err != nil {
 		return "", err
 	}
 	return first.ID, nil
 }
 
-// cancelLimit bounds the requests that cancel a restore after Ctrl-C.
-const cancelLimit = 20 * time.Second
+// cancelTimeout bounds the requests that cancel a restore after Ctrl-C.
+const cancelTimeout = 20 * time.Second
 
-// cancelRestore makes sure that a command that fails leaves no restore behind without saying so.
-func (a *application) cancelRestore(ctx context.Context, planner reconcile.Planner, id string, cause error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelLimit)
+// cancelRestore tries to cancel the restore after the command failed or was interrupted, and tells the user whether it may
+// still run. It returns cause.
+func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Planner, id string, cause error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
 	switch err := planner.CancelRestore(ctx, a.cluster, id); {
 	case err == nil:
-		fmt.Fprintln(a.c.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
+		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
 	case errors.Is(err, restore.ErrBegun):
-		fmt.Fprintln(a.c.ErrOrStderr(), "The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
+		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
 	default:
-		fmt.Fprintf(a.c.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
+		fmt.Fprintf(a.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)
 	}
 	return cause
 }
 
-// followRestore carries the restore out, or watches while the holder of the lease does.
-func (a *application) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
-	for shown := restore.Phase(""); ctx.Err() == nil; wait(ctx, a.pause) {
+// followRestore runs the restore if it can take the cluster's lease. While another process holds the lease, it prints that
+// process's progress.
+func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
+	for printedPhase := restore.Phase(""); ctx.Err() == nil; sleep(ctx, a.interval) {
 		session, leaseErr := a.service.OpenSession(ctx, a.cluster)
 		if leaseErr == nil {
 			defer session.Close(ctx)
 			return a.converge(ctx, session)
 		}
 		if !errors.Is(leaseErr, lease.ErrHeld) {
-			return explained(leaseErr)
+			return explainAWSError(leaseErr)
 		}
 		last, err := planner.LoadLastRestore(ctx, a.cluster)
 		switch {
 		case err != nil:
-			return explained(err)
+			return explainAWSError(err)
 		case last.Confirmation != id:
 			return errors.New("the restore was canceled, or another one has superseded it; see quorate status")
 		case last.Mismatches > 0:
 			return errors.New("the restored data differs from the backup; see quorate status")
 		case last.Phase == restore.Finished:
-			fmt.Fprintf(a.c.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
+			fmt.Fprintf(a.cmd.OutOrStdout(), "etcd: %s. The service now replaces the workers.\n", last.Describe())
 			return nil
-		case last.Phase != shown:
-			shown = last.Phase
-			fmt.Fprintf(a.c.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
+		case last.Phase != printedPhase:
+			printedPhase = last.Phase
+			fmt.Fprintf(a.cmd.OutOrStdout(), "%s. The holder of the lease carries the restore out: %v\n", last.Phase, leaseErr)
 		}
 	}
 	return errStopped

@@ -10,8 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/cli"
 )
 
-// version is set by the linker (see the Makefile); a `go install` has it from the
-// module's build information.
+// version is set by the linker (see the Makefile). After `go install` it is empty, and the module version is used instead.
 var version = ""
 
 func rootCommand() *cobra.Command {
@@ -28,8 +27,8 @@ without losing etcd quorum.`,
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand(), topologyCommand(), pricesCommand()}},
-		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand(), auditCommand()}},
+		{"Plan and apply manifests:", []*cobra.Command{importCommand(), validateCommand(), renderCommand(), planCommand(), applyCommand(), upgradeCommand()}},
+		{"Run the service, and read its audit log:", []*cobra.Command{runCommand(), historyCommand()}},
 		{"Inspect clusters:", []*cobra.Command{statusCommand(), checkCommand(), backupsCommand()}},
 		{"Stop and continue changes:", []*cobra.Command{pauseCommand(), resumeCommand()}},
 		{"Recover from lost data:", []*cobra.Command{restoreCommand()}},
@@ -46,10 +45,11 @@ without losing etcd quorum.`,
 	root.InitDefaultCompletionCmd()
 	addKopsFlags(root)
 	cli.Setup(root)
+	enableFlagGroups(root)
 	return root
 }
 
-// manCommand is for make release.
+// manCommand returns the hidden command that `make release` uses to write the manual pages.
 func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "man FOLDER", Short: "Write the manual pages of all commands into a folder", Args: cobra.ExactArgs(1), Hidden: true,

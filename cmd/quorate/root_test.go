@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/sim/testprocess"
 )
@@ -56,6 +57,25 @@ func TestHelpFitsEightyColumns(t *testing.T) {
 	}
 }
 
+func TestEveryVisibleFlagOfRunIsListedInAGroup(t *testing.T) {
+	run, _, err := rootCommand().Find([]string{"run"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	help := run.UsageString()
+	run.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Hidden {
+			return
+		}
+		group := groupOfFlag(f)
+		_, below, _ := strings.Cut(help, "\n"+string(group)+":\n")
+		section, _, _ := strings.Cut(below, "\n\n")
+		if group == groupDefault || !strings.Contains(section, "  --"+f.Name+" ") {
+			t.Errorf("the help lists --%s in no group: add it with addGroupedFlags, and its group to flagGroups", f.Name)
+		}
+	})
+}
+
 func TestAnUnknownSubcommandFails(t *testing.T) {
 	for _, group := range rootCommand().Commands() {
 		if !group.HasSubCommands() {
@@ -89,8 +109,8 @@ func TestThePageOfCommandsIsTheirHelp(t *testing.T) {
 			fmt.Fprintf(&page, "\n## %s\n\n%s. This runs the program `%s`.\n\n```text\n%s```\n", c.CommandPath(), c.Short, simProgram, own)
 			continue
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n```text\n%s\n\nExamples:\n%s\n\nFlags:\n%s```\n",
-			c.CommandPath(), c.Short, strings.TrimSpace(c.UseLine()+"\n\n"+c.Long), c.Example, c.LocalFlags().FlagUsagesWrapped(120))
+		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n```text\n%s\n\nExamples:\n%s\n\n%s```\n",
+			c.CommandPath(), c.Short, strings.TrimSpace(c.UseLine()+"\n\n"+c.Long), c.Example, formatFlagGroups(c, 120))
 	}
 	if *update {
 		if err := os.WriteFile(file, []byte(page.String()), 0o644); err != nil {

@@ -10,12 +10,12 @@ import (
 	"github.com/quorate/quorate/sync/git/signature"
 )
 
-// checkRules finds what is wrong with quorate.yaml files.
+// checkRules returns the problems of quorate.yaml files: invalid rules or signing keys, and rules that match none of the clusters.
 func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []desired.Problem) {
 	for _, f := range files {
-		read, wrong := rules.Read(f.Data)
-		if len(wrong) == 0 {
-			_, wrong = signature.Read(f.Data, func(path string) ([]byte, error) {
+		parsed, fileProblems := rules.Read(f.Data)
+		if len(fileProblems) == 0 {
+			_, fileProblems = signature.Read(f.Data, func(path string) ([]byte, error) {
 				return os.ReadFile(filepath.Join(filepath.Dir(f.Path), filepath.FromSlash(path)))
 			})
 		}
@@ -25,7 +25,7 @@ func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []de
 				manifests[c.Name] = filepath.ToSlash(path)
 			}
 		}
-		for _, p := range append(wrong, read.Unmatched(manifests)...) {
+		for _, p := range append(fileProblems, parsed.Unmatched(manifests)...) {
 			if p.File == rules.File {
 				p.File = f.Path
 			}

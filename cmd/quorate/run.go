@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/internal/cli"
+	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/sync"
 )
 
@@ -37,10 +39,10 @@ credentials. SSH uses the agent or --ssh-key, and known_hosts. To watch several
 repositories, each with its own credentials, use --repositories.`,
 		Args: cobra.NoArgs,
 	}
-	serviceFlags(c, &cfg)
-	ui.register(c)
-	accessConfig := accessFlags(c, true)
-	rateLimit := rateLimitFlag(c)
+	addServiceFlags(c, &cfg)
+	ui.addFlags(c)
+	accessConfig := addAccessFlags(c, true)
+	rateLimit := addRateLimitFlag(c)
 	addServiceChecks(c, &cfg)
 	cli.AddCheck(c, func() error { return checkPlanRoles(accessConfig().Roles, cfg.PullRequests) })
 	c.RunE = func(c *cobra.Command, _ []string) (err error) {
@@ -49,9 +51,11 @@ repositories, each with its own credentials, use --repositories.`,
 		}
 		cfg.Schedule.Rollout = rolloutInterval(c, "soon", cfg.Schedule.Soon)
 		cfg.Repository.Git.Auth.Token = os.Getenv("QUORATE_GIT_TOKEN")
-		cfg.Access, cfg.Web, cfg.Version = accessConfig(), ui.config(), versionText()
+		cfg.Access = accessConfig()
 		cfg.Access.RateLimit = *rateLimit
-		if cfg.Prices, err = priceTable(); err != nil {
+		cfg.Web = ui.webConfig()
+		cfg.Version = versionText()
+		if cfg.Prices, err = prices.Bundled(); err != nil {
 			return err
 		}
 		service, err := sync.New(cfg)
@@ -63,6 +67,7 @@ repositories, each with its own credentials, use --repositories.`,
 	return c
 }
 
+// addServiceChecks rejects invalid combinations of the flags of quorate run.
 func addServiceChecks(c *cobra.Command, cfg *sync.Config) {
 	cli.AddCheck(c, func() error {
 		if (cfg.Repository.Git.URL == "") == (cfg.RepositoriesFile == "") {
@@ -84,37 +89,52 @@ func addServiceChecks(c *cobra.Command, cfg *sync.Config) {
 	})
 }
 
-func serviceFlags(c *cobra.Command, cfg *sync.Config) {
-	repositoryFlags(c, &cfg.Repository)
-	pullRequestFlags(c, &cfg.PullRequests)
-	f := c.Flags()
-	f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, instead of --repo; see docs/how-to/configure-repositories.md")
-	f.StringVar(&cfg.Shard, "shard", "", "name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
-	f.StringVar(&cfg.StateDir, "state", "", "cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
-	f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and the --state folder is empty")
-	f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "interval between polls of the repository")
-	f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
-	f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "interval between reconciles of a waiting cluster; if not set, doubled during a rollout")
-	f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
-	f.DurationVar(&cfg.RotationInterval, "rotation-interval", time.Hour, "with five or more clusters in an account and region, how often to read what AWS cannot list for all at once; see docs/how-to/run-many-clusters.md")
-	f.DurationVar(&cfg.FullCheckInterval, "full-check-interval", 24*time.Hour, "with five or more clusters in an account and region, how often to reconcile one in which nothing has changed")
-	f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
-	f.StringVar(&cfg.NotifyFile, "notify-file", "", "file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
-	f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
+func addServiceFlags(c *cobra.Command, cfg *sync.Config) {
+	addRepositoryFlags(c, &cfg.Repository)
+	addPullRequestFlags(c, &cfg.PullRequests)
+	addGroupedFlags(c, groupService, func(f *pflag.FlagSet) {
+		f.BoolVar(&cfg.PlanOnly, "plan-only", false, "report planned changes and drift, but change nothing")
+		f.StringVar(&cfg.StateDir, "cache-dir", "", "cache folder for Git mirrors and the UI; safe to delete at any time (default in the user's cache folder)")
+		f.StringVar(&cfg.StateStore, "state-store", "", "state store of the clusters, s3://BUCKET; used to find the service's state if Git is down and --cache-dir is empty")
+	})
+	addGroupedFlags(c, groupRepository, func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.RepositoriesFile, "repositories", "", "file that lists several repositories, instead of --repo; see docs/how-to/configure-repositories.md")
+		f.StringVar(&cfg.Shard, "shard", "", "name of this service among several that each manage one --path of the repository; see docs/how-to/shard-a-repository.md")
+	})
+	addGroupedFlags(c, groupGitHost, func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.WebhookAddress, "webhook-listen", "", "address to listen on for the Git host's webhooks, such as :8080 (default none)")
+	})
+	addGroupedFlags(c, groupScheduling, func(f *pflag.FlagSet) {
+		f.DurationVar(&cfg.Schedule.Poll, "poll", 30*time.Second, "interval between polls of the repository")
+		f.StringVar(&cfg.Schedule.Drift, "drift", "*/10 * * * *", "cron schedule for drift checks")
+		f.IntVar(&cfg.Parallel, "parallel", 4, "number of clusters to reconcile at once")
+		f.DurationVar(&cfg.RotationInterval, "rotation-interval", time.Hour, "with five or more clusters in an account and region, how often to read what AWS cannot list for all at once; see docs/how-to/run-many-clusters.md")
+		f.DurationVar(&cfg.FullCheckInterval, "full-check-interval", 24*time.Hour, "with five or more clusters in an account and region, how often to reconcile one in which nothing has changed")
+		f.DurationVar(&cfg.Schedule.Soon, "soon", 5*time.Second, "interval between reconciles of a waiting cluster; if not set, doubled during a rollout")
+		cobra.CheckErr(f.MarkHidden("soon")) // for tests, which cannot wait that long
+	})
+	addGroupedFlags(c, groupNotifications, func(f *pflag.FlagSet) {
+		f.StringVar(&cfg.NotifyFile, "notify-file", "", "file of notification targets, one per line: slack, teams, webhook or email, then a space and the address (default the lines in $QUORATE_NOTIFY)")
+	})
 }
 
-// rateLimitFlag registers --aws-rate-limit. Load balancer controllers and external-dns use the same quotas, so it leaves them half.
-func rateLimitFlag(c *cobra.Command) *float64 {
+// addRateLimitFlag adds --aws-rate-limit. The default is half of the request rates, because load balancer controllers and
+// external-dns share the same quotas.
+func addRateLimitFlag(c *cobra.Command) *float64 {
 	const name, variable = "aws-rate-limit", "QUORATE_AWS_RATE_LIMIT"
-	share := c.Flags().Float64(name, 0.5, "share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
+	share := new(float64)
+	addGroupedFlags(c, groupAWSAccess, func(f *pflag.FlagSet) {
+		f.Float64Var(share, name, 0.5, "share of AWS's default request rates to use in each account and region, also read from $"+variable+"; 0 for no limit")
+	})
 	cli.AddCheck(c, func() (err error) {
 		if text := os.Getenv(variable); text != "" && !c.Flags().Changed(name) {
 			if *share, err = strconv.ParseFloat(text, 64); err != nil || *share < 0 {
 				return fmt.Errorf("$%s is %q: write a share such as 0.5, or 0 for no limit", variable, text)
 			}
 		}
-		// 50 was meant as a percentage, and would turn the limit off. Under 0.01, one reconcile takes minutes.
-		if math.IsNaN(*share) || *share > 10 || 0 < *share && *share < 0.01 {
+		isTooHigh := *share > 10                // a value such as 50 was meant as a percentage, and would in effect turn the limit off
+		isTooLow := 0 < *share && *share < 0.01 // one reconcile would take minutes
+		if math.IsNaN(*share) || isTooHigh || isTooLow {
 			return fmt.Errorf("--%s is %v: write a share from 0.01 to 10, such as 0.5 for half, or 0 for no limit", name, *share)
 		}
 		return nil
@@ -122,7 +142,8 @@ func rateLimitFlag(c *cobra.Command) *float64 {
 	return share
 }
 
-// checkPlanRoles keeps pull requests from a role that can write, if the operator has asked for a separate one.
+// checkPlanRoles fails if --plan-role-arn is set, but a cluster in roles has no plan role of its own. Pull requests for that
+// cluster would otherwise be planned with a role that can write.
 func checkPlanRoles(roles map[string]string, plans sync.PullRequestConfig) error {
 	for cluster := range roles {
 		if plans.Role != "" && plans.Roles[cluster] == "" {

@@ -61,7 +61,7 @@ func runScripts(t *testing.T, params testscript.Params, folders ...string) {
 var waitingLine = regexp.MustCompile(`(?m)^(await|eventually|capture|reconciles|expire|hunt|outlast|exec quorate apply) `)
 
 // pageName matches the pages of docs/ that a script runs. Each waits many times.
-var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z-]+\.md`)
+var pageName = regexp.MustCompile(`(?m)(^page |,)[a-z/-]+\.md`)
 
 // longestFirst sorts scripts by how often they wait, so that no long one starts when all others have ended.
 func longestFirst(t *testing.T, folders []string) (files []string) {
@@ -125,6 +125,7 @@ func scriptParams(setup func(*testscript.Env) error) testscript.Params {
 			"outage":                 outageCommand,
 			"edit":                   editCommand,
 			"page":                   pageCommand,
+			"runbook":                runbookCommand,
 			"push":                   pushCommand,
 			"exits":                  exitsCommand,
 			"start":                  startCommand,
@@ -159,9 +160,6 @@ func setup(env *testscript.Env) error {
 	for from, to := range map[string]string{
 		"testdata/small.yaml":                        "small.yaml",
 		"../../examples/ha.example.com/cluster.yaml": "ha.yaml",
-		// Round prices, where a user has refreshed ones: what a script reads does not move
-		// with the bundled table.
-		"testdata/prices.json": ".home/config/quorate/prices.json",
 	} {
 		data, err := os.ReadFile(from)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -192,7 +193,7 @@ quorate() {
 	[ "$*" != "demo --exit" ] || set -- "$@" --help # the-demo-succeeds runs this very command
 	[ "$1" != sim ] || set -- "$@" --speed 200
 	[ "$1" != run ] || set -- "$@" --soon 5s # also during a rollout
-	[ "$1" != apply ] || set -- "$@" --pause 5s
+	[ "$1" != apply ] || set -- "$@" --interval 5s
 	[ $BASHPID = $$ ] || exec quorate "$@" # in the background it is the job itself, which the trap ends
 	command quorate "$@" || { local code=$?; [ "$1 $code" = "plan 2" ] || { echo "failed: quorate $*" >&2; return $code; }; }
 }
@@ -224,6 +225,33 @@ func readCommands(ts *testscript.TestScript, file, skipped string) (commands str
 		ts.Fatalf("%s has no commands", file)
 	}
 	return commands
+}
+
+// runbookCommands matches the commands of a runbook: sh blocks, prompts of console blocks, indented lines, and inline code that
+// names the clone.
+var runbookCommands = regexp.MustCompile("(?m)^```sh\n((?s:.*?))^```$|^\\$ (.+)$|^    ((?:quorate|kubectl) .+)$|`(quorate [^`]* clusters[^`]*)`")
+
+// runbookCommand is: runbook FILE [PLACEHOLDER VALUE]…
+//
+// It runs each distinct command of a page of docs/, in order, and each must succeed. kubectl and systemctl are not run: they
+// address the host of the service, or pods that the simulated cluster does not have.
+func runbookCommand(ts *testscript.TestScript, neg bool, args []string) {
+	usage(ts, !neg && len(args)%2 == 1, "runbook FILE [PLACEHOLDER VALUE]…")
+	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", args[0]))
+	ts.Check(err)
+	var commands []string
+	for _, match := range runbookCommands.FindAllStringSubmatch(string(page), -1) {
+		command := strings.NewReplacer(args[1:]...).Replace(strings.Join(match[1:], ""))
+		if !slices.Contains(commands, command) {
+			commands = append(commands, command)
+		}
+	}
+	prelude := `set -eEo pipefail; trap 'echo "exit $?: $BASH_COMMAND" >&2' ERR
+kubectl() { :; }
+systemctl() { :; }
+source runbook.sh
+`
+	ts.Check(ts.Exec("bash", "-c", prelude+strings.Join(commands, "\n")))
 }
 
 // editCommand is: edit FILE OLD NEW

@@ -25,7 +25,7 @@ import (
 // first write that etcd rejects for lack of space, it prints NOSPACE and exits with 3.
 func etcdLoadMain() {
 	ctx := context.Background()
-	cluster, _, err := (&selection{paths: os.Args[1:2]}).cluster(ctx, io.Discard)
+	cluster, _, err := (&selection{paths: os.Args[1:2]}).loadSingleCluster(ctx, io.Discard)
 	leave(err)
 	etcd, err := dialEtcd(ctx, cluster)
 	leave(err)

@@ -209,7 +209,7 @@ const (
 func etcdMain() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cluster, _, err := (&selection{paths: os.Args[1:2]}).cluster(ctx, io.Discard)
+	cluster, _, err := (&selection{paths: os.Args[1:2]}).loadSingleCluster(ctx, io.Discard)
 	leave(err)
 	etcd, err := dialEtcd(ctx, cluster)
 	leave(err)
@@ -249,7 +249,7 @@ func dialEtcd(ctx context.Context, cluster desired.Cluster) (*clientv3.Client, e
 }
 
 func write(ctx context.Context, manifest string) error {
-	cluster, _, err := (&selection{paths: []string{manifest}}).cluster(ctx, io.Discard)
+	cluster, _, err := (&selection{paths: []string{manifest}}).loadSingleCluster(ctx, io.Discard)
 	if err != nil {
 		return err
 	}
@@ -271,7 +271,7 @@ func write(ctx context.Context, manifest string) error {
 		}
 		hangUp(all)
 		fewest = min(fewest, len(all))
-		wait(ctx, writePause)
+		sleep(ctx, writePause)
 	}
 	fmt.Printf("no write failed, and the longest took %s; never fewer than %d of 3 members\n", longest.Round(time.Millisecond), fewest)
 	return nil

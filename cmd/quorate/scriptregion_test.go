@@ -91,7 +91,7 @@ func savedRegion(ts *testscript.TestScript, manifest string, flags []string) (di
 	startRegion(ts, "builder", append([]string{"--dir", building}, zones...))
 	cluster := metadataName.FindStringSubmatch(text)[1]
 	loadSharedKeys(ts, cluster)
-	ts.Check(ts.Exec("quorate", "apply", manifest, "--yes", "--proxy", ts.Getenv("PROXY"), "--pause", "200ms"))
+	ts.Check(ts.Exec("quorate", "apply", manifest, "--yes", "--proxy", ts.Getenv("PROXY"), "--interval", "200ms"))
 	storeSharedKeys(ts, cluster)
 	eventuallyCommand(ts, false, []string{"^saved$", "request", http.MethodPost, standalone.SavePath})
 	endCommand(ts, false, []string{"builder", "TERM", "0"})

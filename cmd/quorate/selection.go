@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -17,47 +18,50 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// selection is which clusters a command is about; all commands are told in the same way.
+// A selection is the clusters that a command works on, from its PATH arguments and --file, --cluster and --state-store.
 type selection struct {
 	store, name string
 	paths       []string
-	// sketched gives the clusters what kops makes of them, without AWS.
-	sketched bool
-	// healthAccess is set by the commands that only report health. They also take clusters without valid manifests.
+	// renderOffline runs kops on every cluster without AWS, and adds its output to the cluster.
+	renderOffline bool
+	// healthAccess is set by the commands that only report health. They use it to load the last accepted settings of
+	// clusters that have no valid manifests.
 	healthAccess func() *access.Provider
 }
 
-// pathFlags makes the arguments of the command paths of manifests.
-func (s *selection) pathFlags(c *cobra.Command) {
-	stateStoreFlag(c, &s.store)
-	files := fileFlag(c)
+// addPathFlags adds --file and --state-store, and takes the command's arguments as paths of manifests. The default path is the
+// current folder.
+func (s *selection) addPathFlags(c *cobra.Command) {
+	addStateStoreFlag(c, &s.store)
+	files := addFileFlag(c)
 	c.Args = func(_ *cobra.Command, args []string) error {
-		if s.paths = append(args, *files...); len(s.paths) == 0 {
+		s.paths = append(args, *files...)
+		if len(s.paths) == 0 {
 			s.paths = []string{"."}
 		}
 		return nil
 	}
 }
 
-// flags also let the user choose one cluster.
-func (s *selection) flags(c *cobra.Command) {
-	s.pathFlags(c)
+// addFlags is addPathFlags plus --cluster.
+func (s *selection) addFlags(c *cobra.Command) {
+	s.addPathFlags(c)
 	c.Flags().StringVar(&s.name, "cluster", "", "select this cluster, and ignore problems in the others")
 	cobra.CheckErr(c.RegisterFlagCompletionFunc("cluster", func(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
 			args = []string{"."}
 		}
-		return names(c.Context(), args), cobra.ShellCompDirectiveNoFileComp
+		return listClusterNames(c.Context(), args), cobra.ShellCompDirectiveNoFileComp
 	}))
 }
 
-// fileFlag takes manifests as kops and kubectl do, besides the arguments: scripts say it so.
-func fileFlag(c *cobra.Command) *[]string {
+// addFileFlag adds -f as an alternative to PATH arguments, because scripts for kops and kubectl are written that way.
+func addFileFlag(c *cobra.Command) *[]string {
 	return c.Flags().StringSliceP("file", "f", nil, "manifest file or folder; same as a PATH argument")
 }
 
-// names are those of the clusters that can be read.
-func names(ctx context.Context, paths []string) (all []string) {
+// listClusterNames returns the names of the valid clusters under paths, for shell completion.
+func listClusterNames(ctx context.Context, paths []string) (all []string) {
 	m, _ := readManifests(ctx, "", nil, paths...)
 	for _, c := range m.clusters {
 		all = append(all, c.Name)
@@ -65,25 +69,25 @@ func names(ctx context.Context, paths []string) (all []string) {
 	return all
 }
 
-// read reads the manifests of the paths, and asks kops about them.
-func (s *selection) read(ctx context.Context) (m localManifests, err error) {
-	err = withKops(ctx, s.sketched, func(judge desired.Judge) (err error) {
-		m, err = readManifests(ctx, stateStore(s.store, s.paths[0]), judge, s.paths...)
+// loadManifests reads the manifests under the selected paths, and validates them with kops.
+func (s *selection) loadManifests(ctx context.Context) (m localManifests, err error) {
+	err = withKops(ctx, s.renderOffline, func(judge desired.Judge) (err error) {
+		m, err = readManifests(ctx, resolveStateStore(s.store, s.paths[0]), judge, s.paths...)
 		return err
 	})
 	return m, err
 }
 
-// clusters are the ones that were chosen. Every problem with them is printed to w; an error comes with those that can be
-// read all the same.
-func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
-	m, err := s.read(ctx)
+// loadClusters returns the selected clusters and the warnings, and prints errors in the manifests to w. If some manifests are
+// invalid, it returns the valid clusters together with errProblems. If --cluster names a valid cluster, all problems are ignored.
+func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desired.Cluster, warnings []desired.Problem, err error) {
+	m, err := s.loadManifests(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	found = m.clusters
-	named := func(c desired.Cluster) bool { return c.Name == s.name }
-	if i := slices.IndexFunc(found, named); i >= 0 {
+	isSelected := func(c desired.Cluster) bool { return c.Name == s.name }
+	if i := slices.IndexFunc(found, isSelected); i >= 0 {
 		return found[i : i+1], nil, nil
 	}
 	for _, p := range m.problems {
@@ -95,7 +99,7 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 		fmt.Fprintln(w, p)
 	}
 	if s.healthAccess != nil {
-		accepted := s.acceptedClusters(ctx, w, m)
+		accepted := s.loadAcceptedClusters(ctx, w, m)
 		if s.name != "" && len(accepted) > 0 {
 			return accepted, nil, nil
 		}
@@ -103,15 +107,16 @@ func (s *selection) clusters(ctx context.Context, w io.Writer) (found []desired.
 	}
 	switch {
 	case s.name != "":
-		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.where())
+		return nil, nil, fmt.Errorf("no cluster %s can be read in %s", s.name, s.describePaths())
 	case err == nil && len(found) == 0:
-		err = noCluster(s.paths, warnings)
+		err = noClusterError(s.paths, warnings)
 	}
 	return found, warnings, err
 }
 
-// acceptedClusters are the chosen clusters that have no valid manifests, as their last accepted settings describe them.
-func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localManifests) (found []desired.Cluster) {
+// loadAcceptedClusters loads the selected clusters that have no valid manifests from their last accepted settings in the state
+// store. It prints a notice or an error for each to w.
+func (s *selection) loadAcceptedClusters(ctx context.Context, w io.Writer, m localManifests) (found []desired.Cluster) {
 	wanted := []string{s.name}
 	if s.name == "" {
 		wanted = nil
@@ -123,12 +128,9 @@ func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localMa
 		slices.Sort(wanted)
 	}
 	for _, name := range slices.Compact(wanted) {
-		manifest, _ := findManifest(ctx, name, s.paths) // two that disagree are among the problems
-		base := manifest.configBase
-		if store := stateStore(s.store, s.paths[0]); store != "" && (base == "" || s.store != "") {
-			base = strings.TrimRight(store, "/") + "/" + name
-		}
-		if !strings.HasPrefix(base, "s3://") || !clusterName.MatchString(name) {
+		manifest, _ := findManifest(ctx, name, s.paths) // conflicting manifests were already printed as problems
+		base := resolveConfigBase(s.store, manifest.configBase, s.paths[0], name)
+		if !strings.HasPrefix(base, "s3://") || !clusterNamePattern.MatchString(name) {
 			continue
 		}
 		store, err := s.healthAccess().ClusterStore(ctx, desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(manifest.region, os.Getenv("AWS_REGION"), "us-east-1")})
@@ -138,7 +140,7 @@ func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localMa
 		}
 		switch {
 		case err != nil:
-			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explained(err))
+			fmt.Fprintf(w, "%s has no valid manifests, and its last accepted settings cannot be read: %v\n", name, explainAWSError(err))
 		case settings.Name == name:
 			fmt.Fprintf(w, "%s has no valid manifests here; using its last accepted settings.\n", name)
 			found = append(found, settings.Cluster())
@@ -147,13 +149,13 @@ func (s *selection) acceptedClusters(ctx context.Context, w io.Writer, m localMa
 	return found
 }
 
-func (s *selection) where() string { return strings.Join(s.paths, ", ") }
+func (s *selection) describePaths() string { return strings.Join(s.paths, ", ") }
 
-// cluster is the only one.
-func (s *selection) cluster(ctx context.Context, w io.Writer) (desired.Cluster, []desired.Problem, error) {
-	found, warnings, err := s.clusters(ctx, w)
+// loadSingleCluster is loadClusters for commands that work on one cluster. It fails if several are selected.
+func (s *selection) loadSingleCluster(ctx context.Context, w io.Writer) (desired.Cluster, []desired.Problem, error) {
+	found, warnings, err := s.loadClusters(ctx, w)
 	if err == nil && len(found) > 1 {
-		err = fmt.Errorf("%s holds %d clusters; choose one with --cluster", s.where(), len(found))
+		err = fmt.Errorf("%s holds %d clusters; choose one with --cluster", s.describePaths(), len(found))
 	}
 	if err != nil {
 		return desired.Cluster{}, nil, err
@@ -161,31 +163,63 @@ func (s *selection) cluster(ctx context.Context, w io.Writer) (desired.Cluster, 
 	return found[0], warnings, nil
 }
 
-// each does something for one cluster after the other, whatever becomes of the one before, and ends with the gravest of
-// their codes. What goes wrong is told with the cluster that it is about, if there are several.
-func (s *selection) each(ctx context.Context, c *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
-	found, warnings, err := s.clusters(ctx, c.ErrOrStderr())
+// forEachCluster calls do for each selected cluster in turn, and continues after a failure. With several clusters, it prints the
+// warnings once, and each error with the name of its cluster. In the result, exit code 1 takes precedence over others.
+func (s *selection) forEachCluster(ctx context.Context, c *cobra.Command, do func(desired.Cluster, []desired.Problem) error) error {
+	found, warnings, err := s.loadClusters(ctx, c.ErrOrStderr())
 	if err != nil && len(found) == 0 {
 		return err
 	}
 	if err == nil && len(found) == 1 {
-		return ofCluster(do(found[0], warnings))
+		return asClusterError(do(found[0], warnings))
 	}
 	for _, warning := range warnings {
 		fmt.Fprintln(c.ErrOrStderr(), warning)
 	}
 	for _, cluster := range found {
-		failure := do(cluster, nil)
+		clusterErr := do(cluster, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if _, told := errors.AsType[exitError](failure); failure != nil && !told {
-			fmt.Fprintf(c.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, failure)
-			failure = errProblems
+		_, isReported := errors.AsType[exitError](clusterErr)
+		if clusterErr != nil && !isReported {
+			fmt.Fprintf(c.ErrOrStderr(), "quorate: %s: %v\n", cluster.Name, clusterErr)
+			clusterErr = errProblems
 		}
-		if err == nil || errors.Is(failure, errProblems) {
-			err = ofCluster(failure)
+		if err == nil || errors.Is(clusterErr, errProblems) {
+			err = asClusterError(clusterErr)
 		}
 	}
 	return err
+}
+
+// clusterOptions holds the flags that select clusters and give access to them.
+type clusterOptions struct {
+	selection
+	// access returns the provider that the access flags describe. Call it only after the flags are parsed.
+	access func() *access.Provider
+}
+
+func (x *clusterOptions) addClusterFlags(c *cobra.Command) {
+	x.addFlags(c)
+	config := addAccessFlags(c, true)
+	x.access = sync.OnceValue(func() *access.Provider { return access.New(config()) })
+}
+
+// addHealthFlags is addClusterFlags for the commands that also work without valid manifests.
+func (x *clusterOptions) addHealthFlags(c *cobra.Command) {
+	x.addClusterFlags(c)
+	x.healthAccess = x.access
+}
+
+// usageExitAnnotation marks the commands whose exit code 1 means that a cluster has a problem. They exit with [exitUsage] if the
+// command line or a manifest is invalid.
+const usageExitAnnotation = "usage-exit"
+
+// runForEachCluster makes c call run for each selected cluster, and marks c with [usageExitAnnotation].
+func (x *clusterOptions) runForEachCluster(c *cobra.Command, run func(context.Context, *cobra.Command, desired.Cluster) error) {
+	c.Annotations = map[string]string{usageExitAnnotation: "true"}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		return x.forEachCluster(c.Context(), c, func(cluster desired.Cluster, _ []desired.Problem) error { return run(c.Context(), c, cluster) })
+	}
 }

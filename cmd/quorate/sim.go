@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// simProgram has the simulator and the demo, so that this program contains neither.
+// simProgram is the separate binary with the simulator and the demo, which keeps both out of quorate.
 const simProgram = "quorate-sim"
 
 func simCommand() *cobra.Command {
@@ -46,7 +46,7 @@ func delegateToSim(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// findSim prefers the program beside this one, which is of the same build.
+// findSim returns the path of quorate-sim. It prefers the one next to this binary, which is from the same build, to one on the PATH.
 func findSim() (string, error) {
 	self, err := os.Executable()
 	if err == nil {

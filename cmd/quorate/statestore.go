@@ -4,38 +4,55 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/sync/approval/rules"
 )
 
-// stateStoreFlag is kops's --state, for manifests without configBase.
-func stateStoreFlag(c *cobra.Command, store *string) {
+// addStateStoreFlag adds --state-store, which is like kops's --state. It is used for manifests without configBase.
+func addStateStoreFlag(c *cobra.Command, store *string) {
 	c.Flags().StringVar(store, "state-store", "", "state store (s3://BUCKET) for manifests without configBase (default stateStore in quorate.yaml, then $KOPS_STATE_STORE)")
 }
 
-// stateStore is what the flag says or, without it, the rules of the repository that the manifests are in.
-func stateStore(flag, manifests string) string {
-	return cmp.Or(flag, storeAbove(manifests), os.Getenv("KOPS_STATE_STORE"))
+// resolveStateStore returns the first that is set: the flag, stateStore in the quorate.yaml for the path of the manifests, or
+// $KOPS_STATE_STORE.
+func resolveStateStore(flag, manifests string) string {
+	return cmp.Or(flag, findStateStoreInRules(manifests), os.Getenv("KOPS_STATE_STORE"))
 }
 
-// storeAbove searches for quorate.yaml in the folder of the manifests and in those above it, up to the root of the
-// repository, where the file belongs.
-func storeAbove(manifests string) string {
-	for folder, err := filepath.Abs(manifests); err == nil; folder = filepath.Dir(folder) {
-		if data, missing := os.ReadFile(filepath.Join(folder, rules.File)); missing == nil {
-			return storeIn(data)
-		}
-		if _, missing := os.Stat(filepath.Join(folder, ".git")); missing == nil || filepath.Dir(folder) == folder {
-			break
-		}
+// findStateStoreInRules returns stateStore from the nearest quorate.yaml in or above the path of the manifests. The search ends
+// at the root of the Git repository. It returns "" if there is no such file.
+func findStateStoreInRules(manifests string) string {
+	folder, err := filepath.Abs(manifests)
+	if err != nil {
+		return ""
 	}
-	return ""
+	for {
+		if data, err := os.ReadFile(filepath.Join(folder, rules.File)); err == nil {
+			parsed, _ := rules.Read(data) // quorate validate reports the problems
+			return parsed.StateStore
+		}
+		_, err := os.Stat(filepath.Join(folder, ".git"))
+		isRepositoryRoot := err == nil
+		parent := filepath.Dir(folder)
+		if isRepositoryRoot || parent == folder {
+			return ""
+		}
+		folder = parent
+	}
 }
 
-// storeIn is what the rules say; nothing if they are broken, which others tell.
-func storeIn(data []byte) string {
-	read, _ := rules.Read(data)
-	return read.StateStore
+// resolveConfigBase returns the URL of a cluster's folder in its state store. --state-store (flag) overrides the configBase of
+// the manifest. If both are empty, it falls back as [resolveStateStore] does. It returns "" if no state store is known.
+func resolveConfigBase(flag, configBase, manifests, cluster string) string {
+	if flag == "" && configBase != "" {
+		return configBase
+	}
+	store := resolveStateStore(flag, manifests)
+	if store == "" {
+		return ""
+	}
+	return strings.TrimRight(store, "/") + "/" + cluster
 }

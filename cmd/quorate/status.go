@@ -29,10 +29,10 @@ import (
 )
 
 func statusCommand() *cobra.Command {
-	var x chosen
-	var service remote
+	var x clusterOptions
+	var service serviceClient
 	var output string
-	var patience time.Duration
+	var timeout time.Duration
 	c := &cobra.Command{
 		Use:     "status [PATH…]",
 		Short:   "Show the health and sync of all clusters in one table",
@@ -45,31 +45,32 @@ is changed. For the remedy and all details, run quorate check.
 Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 --wait, also exits 1 if one is not Healthy and Synced in time.`,
 	}
-	x.healthFlags(c)
+	x.addHealthFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
-	c.Flags().DurationVar(&patience, "wait", 0, "wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
-	service.flags(c)
+	c.Flags().DurationVar(&timeout, "wait", 0, "wait at most this long for all clusters to be Healthy and Synced; progress goes to standard error")
+	service.addFlags(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		observe := x.statuses
+		observe := x.observeStatuses
 		now := awsapi.Now
 		if service.url != "" {
-			if err := service.choose(c, args, x.name); err != nil {
+			if err := service.selectCluster(c, args, x.name); err != nil {
 				return err
 			}
-			observe = service.statuses
+			observe = service.fetchStatuses
 			now = time.Now
 		}
 		all, err := observe(c.Context(), c.ErrOrStderr())
 		if len(all) == 0 {
 			return err
 		}
-		if patience > 0 {
-			all = awaitReady(c.Context(), c.ErrOrStderr(), observe, all, patience)
+		if timeout > 0 {
+			all = awaitReady(c.Context(), c.ErrOrStderr(), observe, all, timeout)
 		}
 		if c.Context().Err() != nil {
 			return c.Context().Err()
 		}
-		if slices.ContainsFunc(all, isUnhealthy) || patience > 0 && !areReady(all) {
+		timedOut := timeout > 0 && !areReady(all)
+		if slices.ContainsFunc(all, isUnhealthy) || timedOut {
 			err = errProblems
 		}
 		if output == "json" {
@@ -80,12 +81,12 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 	return c
 }
 
-// isUnhealthy includes a cluster for which this command has no credentials.
+// isUnhealthy reports whether a cluster's health needs attention, or cannot be observed for lack of credentials.
 func isUnhealthy(s status.Status) bool {
 	return s.Health.NeedsAttention() || s.Health.Why().Code == condition.HealthNoAccess
 }
 
-// isReady is what --wait waits for. A cluster that is stopped on purpose is ready.
+// isReady reports whether a cluster is synced, and either healthy or stopped on purpose. --wait waits for this.
 func isReady(s status.Status) bool {
 	return s.Sync == status.Synced && (s.Health.IsSteady() || s.Health.Why().Code == condition.ClusterStopped)
 }
@@ -94,15 +95,16 @@ func areReady(all []status.Status) bool {
 	return !slices.ContainsFunc(all, func(s status.Status) bool { return !isReady(s) })
 }
 
-// parallel is how many clusters are observed at once: as many as the service does unless it is told.
-const parallel = 4
+// maxParallelObservations is how many clusters are observed at once. It equals the default of quorate run --parallel.
+const maxParallelObservations = 4
 
-// statuses observes the clusters side by side.
-func (x *chosen) statuses(ctx context.Context, problems io.Writer) ([]status.Status, error) {
-	clusters, _, err := x.clusters(ctx, problems)
+// observeStatuses observes the selected clusters concurrently, and returns their statuses, the most urgent first. It prints invalid
+// manifests to problems, and may return both statuses and an error.
+func (x *clusterOptions) observeStatuses(ctx context.Context, problems io.Writer) ([]status.Status, error) {
+	clusters, _, err := x.loadClusters(ctx, problems)
 	all := make([]status.Status, len(clusters))
 	var observers errgroup.Group
-	observers.SetLimit(parallel)
+	observers.SetLimit(maxParallelObservations)
 	for i, c := range clusters {
 		observers.Go(func() error {
 			all[i] = x.access().Status(ctx, c)
@@ -111,47 +113,53 @@ func (x *chosen) statuses(ctx context.Context, problems io.Writer) ([]status.Sta
 			return nil
 		})
 	}
-	_ = observers.Wait() // each status has its own error
+	_ = observers.Wait() // errors are reported in each status
 	slices.SortStableFunc(all, status.Compare)
 	return all, err
 }
 
-// statusPause is the time between two observations with --wait.
-const statusPause = 5 * time.Second
+// statusPollInterval is the time between two observations with --wait.
+const statusPollInterval = 5 * time.Second
 
-// awaitReady observes the clusters until all are ready, and prints each new state and reason to wait.
-func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, io.Writer) ([]status.Status, error), all []status.Status, patience time.Duration) []status.Status {
+// awaitReady polls observe until all clusters are ready or the timeout expires, and returns the last statuses. It prints a line
+// whenever the state or the reason of a cluster that is not ready changes.
+func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, io.Writer) ([]status.Status, error), all []status.Status, timeout time.Duration) []status.Status {
 	printed := map[string]string{}
-	for end := time.Now().Add(patience); ctx.Err() == nil; {
+	for deadline := time.Now().Add(timeout); ctx.Err() == nil; {
 		for _, s := range all {
-			if key := fmt.Sprint(s.Health.State, s.Sync, s.Why().Code); !isReady(s) && key != printed[s.Name] {
+			key := fmt.Sprint(s.Health.State, s.Sync, s.Why().Code)
+			if !isReady(s) && key != printed[s.Name] {
 				printed[s.Name] = key
 				fmt.Fprintln(w, statustext.Line(s))
 			}
 		}
-		if areReady(all) || time.Now().After(end) {
+		if areReady(all) || time.Now().After(deadline) {
 			break
 		}
-		wait(ctx, statusPause)
+		sleep(ctx, statusPollInterval)
 		if fresh, err := observe(ctx, io.Discard); len(fresh) > 0 {
 			all = fresh
-		} else if ctx.Err() == nil && !errors.Is(err, errProblems) { // a manifest that is being edited is no news
+		} else if ctx.Err() == nil && !errors.Is(err, errProblems) { // ignore invalid manifests, which the user may be editing
 			fmt.Fprintln(w, err)
 		}
 	}
 	return all
 }
 
-// remote is a running service, and the cluster to ask it about; empty for all.
-type remote struct{ url, tokenFile, cluster string }
+// A serviceClient reads statuses from the API of a running service, for --server.
+type serviceClient struct {
+	url, tokenFile string
+	// cluster is the cluster to report. It is empty for all.
+	cluster string
+}
 
-func (r *remote) flags(c *cobra.Command) {
+func (r *serviceClient) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&r.url, "server", "", "get the status from the service at this `URL`; needs no manifests or AWS access")
 	c.Flags().StringVar(&r.tokenFile, "token-file", "", "file with an OIDC ID token, if --server requires sign-in (default $QUORATE_TOKEN)")
 }
 
-// choose takes the value of --cluster.
-func (r *remote) choose(c *cobra.Command, args []string, cluster string) error {
+// selectCluster limits the client to the cluster from --cluster. It fails if paths are given, because --server reads no manifests.
+func (r *serviceClient) selectCluster(c *cobra.Command, args []string, cluster string) error {
 	if len(args) > 0 || c.Flags().Changed("file") {
 		return errors.New("--server takes no PATH; choose a cluster with --cluster")
 	}
@@ -159,21 +167,22 @@ func (r *remote) choose(c *cobra.Command, args []string, cluster string) error {
 	return nil
 }
 
-// statuses are those on the service's board, which has the most urgent first.
-func (r *remote) statuses(ctx context.Context, problems io.Writer) (all []status.Status, err error) {
-	var board struct {
+// fetchStatuses returns the service's statuses, the most urgent first. It prints the warnings and errors of the repositories' head
+// commits to problems. If a commit has errors, it returns both the statuses and errProblems.
+func (r *serviceClient) fetchStatuses(ctx context.Context, problems io.Writer) (all []status.Status, err error) {
+	var response struct {
 		Heads    []web.Head
 		Clusters []web.Cluster
 	}
-	if err := r.get(ctx, &board); err != nil {
+	if err := r.getClusters(ctx, &response); err != nil {
 		return nil, fmt.Errorf("cannot get the status from --server: %w; without --server, this command observes the clusters itself", err)
 	}
-	for _, c := range board.Clusters {
+	for _, c := range response.Clusters {
 		if r.cluster == "" || r.cluster == c.Name {
 			all = append(all, c.Summarize())
 		}
 	}
-	for _, head := range board.Heads {
+	for _, head := range response.Heads {
 		if w := head.Warning; w != nil {
 			fmt.Fprintf(problems, "warning: %s; %s [%s]\n", printable.Line(w.Message), printable.Line(w.Remedy), printable.Line(string(w.Code)))
 		}
@@ -188,7 +197,8 @@ func (r *remote) statuses(ctx context.Context, problems io.Writer) (all []status
 	return all, err
 }
 
-func (r *remote) get(ctx context.Context, board any) error {
+// getClusters decodes the response to GET /api/clusters. It refuses to send a token or a password over an insecure connection.
+func (r *serviceClient) getClusters(ctx context.Context, into any) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(r.url, "/")+"/api/clusters", nil)
 	token := os.Getenv("QUORATE_TOKEN")
 	if err == nil && r.tokenFile != "" {
@@ -203,18 +213,19 @@ func (r *remote) get(ctx context.Context, board any) error {
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // the token is for this address alone
-	answer, err := (&http.Client{Timeout: 30 * time.Second, CheckRedirect: stay}).Do(request)
+	// Do not follow redirects, so that the token is sent only to this address.
+	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	response, err := (&http.Client{Timeout: 30 * time.Second, CheckRedirect: noRedirects}).Do(request)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusOK {
-		return json.NewDecoder(answer.Body).Decode(board)
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusOK {
+		return json.NewDecoder(response.Body).Decode(into)
 	}
-	why, _ := io.ReadAll(io.LimitReader(answer.Body, 1000)) // the status is enough without it
-	err = fmt.Errorf("%s: %s", answer.Status, printable.Shorten(strings.TrimSpace(string(why)), 200))
-	if answer.StatusCode == http.StatusUnauthorized {
+	body, _ := io.ReadAll(io.LimitReader(response.Body, 1000)) // on an error, the HTTP status alone is reported
+	err = fmt.Errorf("%s: %s", response.Status, printable.Shorten(strings.TrimSpace(string(body)), 200))
+	if response.StatusCode == http.StatusUnauthorized {
 		return fmt.Errorf("%w; give an ID token in --token-file or $QUORATE_TOKEN", err)
 	}
 	return err

@@ -44,7 +44,7 @@ func threeClusters(w http.ResponseWriter, r *http.Request) {
 		cluster("shop", 3, status.Paused, condition.Of(condition.Paused, "why", "sale")),
 		cluster("edge", 2, status.Progressing, condition.Of(condition.InstanceGoes, "instance", "i-0b").Prefix("control plane 1/3: ")),
 		cluster("dev", 3, status.Synced),
-		cluster("lab", 2, status.Blocked, condition.Of(condition.NodeHangsAgain, "zone", "eu-west-1a", "before", "i-0a", "instance", "i-0b", "why", "its member is down")),
+		cluster("lab", 2, status.Blocked, condition.Of(condition.ReplacementsFailing, "failures", "two instances in a row did not recover in eu-west-1a, i-0a and now i-0b: its member is down")),
 	}})
 }
 
@@ -94,7 +94,7 @@ func TestStatusSendsNoSecretInTheClear(t *testing.T) {
 		{"https://quorate.example.com", "hush", "canceled"},
 	} {
 		t.Setenv("QUORATE_TOKEN", c.token)
-		if got := fmt.Sprint((&remote{url: c.url}).get(ctx, nil)); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
+		if got := fmt.Sprint((&serviceClient{url: c.url}).getClusters(ctx, nil)); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
 			t.Errorf("%s with token %q: %s, want %q", c.url, c.token, got, c.want)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func upgradeCommand() *cobra.Command {
-	var u upgrading
+	var u upgradeOptions
 	c := &cobra.Command{
 		Use:   "upgrade [PATH…]",
 		Short: "Update manifests to the Kubernetes patch release and images that kops recommends",
@@ -33,15 +33,15 @@ It only edits files, and needs no AWS access: commit the edits to apply them.
 Exits 1 if an edit cannot be made.`,
 		RunE: func(c *cobra.Command, _ []string) error { return u.run(c.Context(), c) },
 	}
-	u.flags(c)
+	u.addFlags(c)
 	c.Flags().StringVar(&u.version, "kubernetes-version", "", "upgrade to this version, such as 1.35.4, or 1.35 for the patch that the channel recommends")
 	c.Flags().BoolVar(&u.dryRun, "dry-run", false, "print the changes without editing files")
 	cli.AddOutputFlag(c, &u.output, "text", "json")
 	return c
 }
 
-// upgrading is one run of the upgrade command.
-type upgrading struct {
+// upgradeOptions holds the flags of quorate upgrade.
+type upgradeOptions struct {
 	selection
 	version, output string
 	dryRun          bool
@@ -55,11 +55,11 @@ type upgradeReport struct {
 	Files   []string         `json:"files"`
 }
 
-func (u *upgrading) run(ctx context.Context, c *cobra.Command) error {
+func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 	if err := upgrade.CheckVersion(u.version); err != nil {
 		return fmt.Errorf("--kubernetes-version: %w", err)
 	}
-	clusters, _, err := u.clusters(ctx, c.ErrOrStderr())
+	clusters, _, err := u.loadClusters(ctx, c.ErrOrStderr())
 	if err != nil {
 		return err
 	}
@@ -73,36 +73,46 @@ func (u *upgrading) run(ctx context.Context, c *cobra.Command) error {
 		return err
 	}
 	report := upgradeReport{
-		Changes: append([]upgrade.Change{}, edits.Made...), Skipped: append([]upgrade.Note{}, recommended.Skipped...),
-		Failed: append([]upgrade.Note{}, slices.Concat(recommended.Failed, edits.Failed)...), Files: []string{},
+		Changes: nonNil(edits.Made),
+		Skipped: nonNil(recommended.Skipped),
+		Failed:  nonNil(slices.Concat(recommended.Failed, edits.Failed)),
+		Files:   []string{},
 	}
 	for _, path := range slices.Sorted(maps.Keys(edits.Files)) {
 		name := editor.Listing.LocalName(path)
-		if report.Files = append(report.Files, name); u.dryRun {
+		report.Files = append(report.Files, name)
+		if u.dryRun {
 			continue
 		}
-		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil { // it exists, and keeps its mode
+		if err := os.WriteFile(name, edits.Files[path], 0o600); err != nil { // the file exists, so it keeps its mode
 			return err
 		}
 	}
-	if err := u.print(c, report); err != nil || len(report.Failed) == 0 {
+	if err := u.printReport(c, report); err != nil {
 		return err
 	}
-	return errProblems
+	if len(report.Failed) > 0 {
+		return errProblems
+	}
+	return nil
 }
 
-// openEditor reads the whole working copy, because clusters that were not chosen may share files with those that were.
-func (u *upgrading) openEditor(ctx context.Context) (upgrade.Editor, error) {
-	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: stateStore(u.store, u.paths[0])}
+// openEditor returns an editor for the whole Git working copy, because the selected clusters may share files with other clusters.
+func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error) {
+	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: resolveStateStore(u.store, u.paths[0])}
 	paths := slices.Clone(u.paths)
 	for _, path := range u.paths {
 		absolute, err := filepath.Abs(path)
 		if err != nil {
 			return editor, err
 		}
-		if root, found := gitrepo.FindWorkingCopy(absolute); !found {
+		root, found := gitrepo.FindWorkingCopy(absolute)
+		if !found {
 			editor.Partial = true
-		} else if root = relativeToHere(root); !slices.Contains(paths, root) {
+			continue
+		}
+		root = relativeToWorkingDir(root)
+		if !slices.Contains(paths, root) {
 			paths = append(paths, root)
 		}
 	}
@@ -111,15 +121,15 @@ func (u *upgrading) openEditor(ctx context.Context) (upgrade.Editor, error) {
 	return editor, err
 }
 
-func relativeToHere(path string) string {
-	here, _ := os.Getwd() // without one, Rel fails
-	if relative, err := filepath.Rel(here, path); err == nil {
+func relativeToWorkingDir(path string) string {
+	workingDir, _ := os.Getwd() // on an error, Rel fails too and path is returned
+	if relative, err := filepath.Rel(workingDir, path); err == nil {
 		return relative
 	}
 	return path
 }
 
-func (u *upgrading) print(c *cobra.Command, report upgradeReport) error {
+func (u *upgradeOptions) printReport(c *cobra.Command, report upgradeReport) error {
 	w := c.OutOrStdout()
 	if u.output == "json" {
 		return writeJSON(w, report)

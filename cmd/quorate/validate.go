@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"runtime"
 	"slices"
 
@@ -15,7 +16,7 @@ import (
 
 func validateCommand() *cobra.Command {
 	var output string
-	chosen := selection{sketched: true}
+	selected := selection{renderOffline: true}
 	c := &cobra.Command{
 		Use:     "validate [PATH…]",
 		Short:   "Validate manifests without calling AWS",
@@ -30,54 +31,62 @@ processor. What kops says is cached in the user's cache directory, by the
 content of the manifests and the kops binary, so kops runs again only for
 clusters that have changed.`,
 		RunE: func(c *cobra.Command, _ []string) error {
-			m, err := chosen.read(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
+			m, err := selected.loadManifests(kopsbin.WithProcesses(c.Context(), runtime.GOMAXPROCS(0)))
 			if err != nil {
 				return err
 			}
 			if len(m.clusters) == 0 && len(m.rules) == 0 && !slices.ContainsFunc(m.problems, isError) {
-				return noCluster(chosen.paths, m.problems)
+				return noClusterError(selected.paths, m.problems)
 			}
 			return printProblems(c, output, m.clusters, append(checkRules(m.rules, m.clusters), m.problems...))
 		},
 	}
-	chosen.pathFlags(c)
+	selected.addPathFlags(c)
 	cli.AddOutputFlag(c, &output, "text", "json")
 	return c
 }
 
+// printProblems prints the problems, and a summary of each valid cluster. It returns errProblems if one of them is an error.
 func printProblems(c *cobra.Command, output string, clusters []desired.Cluster, problems []desired.Problem) error {
-	w := c.OutOrStdout()
 	if output == "json" {
-		names := []string{}
-		addons := map[string][]string{}
-		for _, cluster := range clusters {
-			names = append(names, cluster.Name)
-			if own := cluster.Addons(); len(own) > 0 {
-				addons[cluster.Name] = own
-			}
-		}
-		out := map[string]any{"clusters": names, "problems": append([]desired.Problem{}, problems...)}
-		if len(addons) > 0 {
-			out["addons"] = addons
-		}
-		if err := writeJSON(w, out); err != nil {
+		if err := writeValidationJSON(c.OutOrStdout(), clusters, problems); err != nil {
 			return err
 		}
 	} else {
-		for _, p := range problems {
-			fmt.Fprintln(w, p)
-		}
-		for _, cluster := range clusters {
-			fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
-			for _, addon := range cluster.Addons() {
-				fmt.Fprintf(w, "%s: installs as an addon: %s\n", cluster.Name, printable.Line(addon))
-			}
-		}
+		writeValidationText(c.OutOrStdout(), clusters, problems)
 	}
 	if slices.ContainsFunc(problems, isError) {
-		return exitError(codeError)
+		return errProblems
 	}
 	return nil
+}
+
+func writeValidationJSON(w io.Writer, clusters []desired.Cluster, problems []desired.Problem) error {
+	names := []string{}
+	addons := map[string][]string{}
+	for _, cluster := range clusters {
+		names = append(names, cluster.Name)
+		if clusterAddons := cluster.Addons(); len(clusterAddons) > 0 {
+			addons[cluster.Name] = clusterAddons
+		}
+	}
+	out := map[string]any{"clusters": names, "problems": nonNil(problems)}
+	if len(addons) > 0 {
+		out["addons"] = addons
+	}
+	return writeJSON(w, out)
+}
+
+func writeValidationText(w io.Writer, clusters []desired.Cluster, problems []desired.Problem) {
+	for _, p := range problems {
+		fmt.Fprintln(w, p)
+	}
+	for _, cluster := range clusters {
+		fmt.Fprintf(w, "%s: ok, %d resources in %s besides the files of its state store\n", cluster.Name, cluster.Topology.Len(), cluster.Region)
+		for _, addon := range cluster.Addons() {
+			fmt.Fprintf(w, "%s: installs as an addon: %s\n", cluster.Name, printable.Line(addon))
+		}
+	}
 }
 
 func isError(p desired.Problem) bool { return p.Severity == desired.Error }

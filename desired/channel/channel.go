@@ -1,4 +1,4 @@
-// Package channel answers one question: which Kubernetes versions and images does kops's channel recommend?
+// Package channel reads the Kubernetes versions and images that a kops channel recommends.
 //
 // [Resolve] turns a manifest's spec.channel into a URL, a [Fetch] from [NewFetcher] reads it, and [Parse] decodes the text.
 // [Fetch.Load] does all three.
@@ -75,7 +75,8 @@ func (c Channel) RecommendedImage(architecture, version string) string {
 		return ""
 	}
 	for _, image := range c.spec.Images {
-		if image.Provider == "aws" && (image.Architecture == "" || image.Architecture == architecture) && inRange(image.Range, kubernetes) {
+		matchesArchitecture := image.Architecture == "" || image.Architecture == architecture
+		if image.Provider == "aws" && matchesArchitecture && inRange(image.Range, kubernetes) {
 			return image.Name
 		}
 	}
@@ -88,8 +89,8 @@ var ubuntuImage = regexp.MustCompile(`^099720109477/ubuntu/images/hvm-ssd(?:-gp3
 // pastReleases are the Ubuntu releases that kops's channels have had. kops upgrades them even if a channel no longer lists them.
 var pastReleases = []string{"20.04", "22.04", "24.04"}
 
-// IsStockImage reports whether image is one that kops's channels hand out. Any other image is the user's choice, and an upgrade
-// leaves it alone: an AMI ID, an SSM parameter, a wildcard, another distribution.
+// IsStockImage reports whether image is one of the Ubuntu images that kops's channels recommend. Any other image, such as an
+// AMI ID, an SSM parameter, a wildcard or another distribution, is the user's choice, and an upgrade keeps it.
 func (c Channel) IsStockImage(image string) bool {
 	match := ubuntuImage.FindStringSubmatch(image)
 	if match == nil {
@@ -110,7 +111,8 @@ func IsOlderImage(image, other string) bool {
 	return a != nil && b != nil && slices.Compare(a[1:], b[1:]) < 0
 }
 
-// inRange treats an empty range as all versions, and an invalid one as none, as kops does.
+// inRange reports whether version is in a semver range. As in kops, an empty range matches all versions, and an invalid one
+// matches none.
 func inRange(text string, version semver.Version) bool {
 	if text == "" {
 		return true

@@ -65,7 +65,7 @@ func TestFetchReachesOnlyAllowedHosts(t *testing.T) {
 	defer forbidden.Close()
 	allowed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
-		case "/channel", published + Host + "/kubernetes/kops/master/channels/stable":
+		case "/channel", publishedPathPrefix + Host + "/kubernetes/kops/master/channels/stable":
 			io.WriteString(w, text)
 		case "/redirect":
 			http.Redirect(w, r, forbidden.URL, http.StatusFound)

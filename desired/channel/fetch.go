@@ -23,8 +23,8 @@ const (
 	// None is the value of spec.channel that turns the channel off.
 	None = "none"
 
-	// published is the path below which a simulated region serves copies of the internet's files, by host and path.
-	published = "/_published/"
+	// publishedPathPrefix is the path below which a simulated region serves copies of public files, as HOST/PATH.
+	publishedPathPrefix = "/_published/"
 	// maxSize is in bytes. kops's stable channel has about 12 KiB.
 	maxSize      = 256 << 10
 	timeout      = 20 * time.Second
@@ -63,9 +63,9 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 	return Parse(text)
 }
 
-// NewFetcher fetches channels from [Host] over HTTPS and from the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), and follows
-// redirects to no others: the URL comes from a manifest. If region is not empty, it is the endpoint of a simulated region
-// (AWS_ENDPOINT_URL), which is asked first. Nothing is cached.
+// NewFetcher returns a [Fetch] that does not cache. Because the URL comes from a manifest, it only contacts [Host] over HTTPS
+// and the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If region is not empty, it is the
+// endpoint of a simulated region (AWS_ENDPOINT_URL), which is tried first.
 func NewFetcher(region string, hosts ...string) Fetch {
 	client := &http.Client{Timeout: timeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects {
@@ -81,13 +81,13 @@ func NewFetcher(region string, hosts ...string) Fetch {
 		if err := checkAllowed(u, hosts); err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
 		}
-		// A path with ".." could name something else in the region.
+		// A path with ".." could reach other endpoints of the simulated region.
 		if region != "" && !strings.Contains(u.Path, "..") {
-			if text, err := download(ctx, client, strings.TrimRight(region, "/")+published+u.Host+u.EscapedPath()); err == nil {
+			if text, err := downloadChannel(ctx, client, strings.TrimRight(region, "/")+publishedPathPrefix+u.Host+u.EscapedPath()); err == nil {
 				return text, nil
 			}
 		}
-		text, err := download(ctx, client, address)
+		text, err := downloadChannel(ctx, client, address)
 		if err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", address, err)
 		}
@@ -95,15 +95,20 @@ func NewFetcher(region string, hosts ...string) Fetch {
 	}
 }
 
+// checkAllowed returns an error unless u is an HTTPS URL on [Host], or an HTTP or HTTPS URL on one of hosts. It also rejects
+// URLs with credentials.
 func checkAllowed(u *url.URL, hosts []string) error {
-	allowed := slices.Contains(hosts, u.Host) && (u.Scheme == "https" || u.Scheme == "http") || u.Host == Host && u.Scheme == "https"
+	isOperatorHost := slices.Contains(hosts, u.Host) && (u.Scheme == "https" || u.Scheme == "http")
+	isDefaultHost := u.Host == Host && u.Scheme == "https"
+	allowed := isOperatorHost || isDefaultHost
 	if !allowed || u.User != nil {
 		return fmt.Errorf("channels are fetched only from %s; QUORATE_CHECKSUM_HOSTS allows other hosts", strings.Join(append([]string{"https://" + Host}, hosts...), ", "))
 	}
 	return nil
 }
 
-func download(ctx context.Context, client *http.Client, address string) (string, error) {
+// downloadChannel returns the text at a URL, after checking that it is a channel of at most maxSize bytes.
+func downloadChannel(ctx context.Context, client *http.Client, address string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return "", err
@@ -123,7 +128,7 @@ func download(ctx context.Context, client *http.Client, address string) (string,
 	if len(text) > maxSize {
 		return "", fmt.Errorf("it is larger than %d KiB", maxSize>>10)
 	}
-	// The parser's error could quote the response to the author of a pull request.
+	// Hide the parser's error: it could reveal parts of the response to the author of a pull request.
 	if _, err := Parse(string(text)); err != nil {
 		return "", errors.New("the response is not a kops channel")
 	}

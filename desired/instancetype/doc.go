@@ -1,5 +1,5 @@
-// Package instancetype answers one question: what is an EC2 instance type of this name like?
+// Package instancetype describes EC2 instance types from a built-in table.
 //
-// Start with [Find]. The answers are AWS's own. They are in types.csv, whose first lines say from when and where, so
-// that manifests can be checked without AWS. `make instance-types` renews the file.
+// Start with [Find]. The table, types.csv, is a copy of AWS's data, so that manifests can be checked without access to AWS. Its
+// first lines say when and where it was fetched. `make instance-types` updates it.
 package instancetype

@@ -10,43 +10,43 @@ import (
 	"sync"
 )
 
-// A Type is what AWS sells under one name.
+// A Type describes one EC2 instance type.
 type Type struct {
 	Name string
-	// Architectures are AWS's words, sorted: "arm64", "i386", "x86_64", and "arm64_mac" or "x86_64_mac"
-	// for types that only run macOS.
+	// Architectures are sorted, and use AWS's names: "arm64", "i386", "x86_64", and "arm64_mac" or "x86_64_mac" for types that
+	// only run macOS.
 	Architectures []string
 	VCPUs         int
 	MemoryMiB     int
 	// GPUs counts graphics processors; other accelerators are not counted.
 	GPUs int
-	// Nitro is true of types on the Nitro hypervisor, and of bare metal, which has none.
+	// Nitro is true for types on the Nitro hypervisor, and for bare metal types, which have no hypervisor.
 	Nitro     bool
 	BareMetal bool
 	// Burstable types earn CPU credits while they idle.
 	Burstable bool
-	// Interfaces is how many network interfaces an instance can have, and AddressesEach how many private
-	// IPv4 addresses each of them.
+	// Interfaces is the maximum number of network interfaces. AddressesEach is the maximum number of private IPv4 addresses per
+	// interface.
 	Interfaces    int
 	AddressesEach int
-	// Disks counts the local disks (instance store), which lose their data with the instance.
+	// Disks is the number of instance store volumes.
 	Disks int
 }
 
-// Runs reports whether an image of that architecture starts on the type.
+// Runs reports whether the type can boot an image of the given architecture.
 func (t Type) Runs(architecture string) bool { return slices.Contains(t.Architectures, architecture) }
 
 //go:embed types.csv
-var table string
+var typesCSV string
 
-// all are the types of the table, sorted by name.
-var all = sync.OnceValue(func() []Type {
+// loadTypes parses types.csv once, and returns its types sorted by name.
+var loadTypes = sync.OnceValue(func() []Type {
 	var types []Type
-	for line := range strings.Lines(table) {
+	for line := range strings.Lines(typesCSV) {
 		if strings.HasPrefix(line, "#") || strings.HasPrefix(line, Columns[0]+",") {
 			continue
 		}
-		t, err := parse(strings.TrimSpace(line))
+		t, err := parseLine(strings.TrimSpace(line))
 		if err != nil {
 			panic("types.csv is part of this program: " + err.Error())
 		}
@@ -57,37 +57,37 @@ var all = sync.OnceValue(func() []Type {
 })
 
 // All lists every type, sorted by name.
-func All() iter.Seq[Type] { return slices.Values(all()) }
+func All() iter.Seq[Type] { return slices.Values(loadTypes()) }
 
-// Find returns the type of a name, such as "m5.large".
+// Find returns the type with a name such as "m5.large", and reports whether the table has it.
 func Find(name string) (Type, bool) {
-	i, found := slices.BinarySearchFunc(all(), name, func(t Type, name string) int { return strings.Compare(t.Name, name) })
+	i, found := slices.BinarySearchFunc(loadTypes(), name, func(t Type, name string) int { return strings.Compare(t.Name, name) })
 	if !found {
 		return Type{}, false
 	}
-	return all()[i], true
+	return loadTypes()[i], true
 }
 
 // Columns are the columns of types.csv, whose lines [Type.Line] writes.
 var Columns = []string{"type", "architectures", "vcpus", "memory-mib", "gpus", "nitro", "bare-metal", "burstable", "interfaces", "addresses-each", "disks"}
 
-// Line is the type as a line of types.csv, without the line's end.
+// Line formats the type as a line of types.csv, without a newline.
 func (t Type) Line() string {
 	return strings.Join([]string{
 		t.Name, strings.Join(t.Architectures, " "), strconv.Itoa(t.VCPUs), strconv.Itoa(t.MemoryMiB), strconv.Itoa(t.GPUs),
-		flag(t.Nitro), flag(t.BareMetal), flag(t.Burstable), strconv.Itoa(t.Interfaces), strconv.Itoa(t.AddressesEach), strconv.Itoa(t.Disks),
+		formatBool(t.Nitro), formatBool(t.BareMetal), formatBool(t.Burstable), strconv.Itoa(t.Interfaces), strconv.Itoa(t.AddressesEach), strconv.Itoa(t.Disks),
 	}, ",")
 }
 
-func flag(b bool) string {
+func formatBool(b bool) string {
 	if b {
 		return "1"
 	}
 	return "0"
 }
 
-// parse reads what [Type.Line] wrote.
-func parse(line string) (t Type, err error) {
+// parseLine is the inverse of [Type.Line].
+func parseLine(line string) (t Type, err error) {
 	var architectures string
 	_, err = fmt.Sscanln(strings.NewReplacer(" ", "+", ",", " ").Replace(line),
 		&t.Name, &architectures, &t.VCPUs, &t.MemoryMiB, &t.GPUs, &t.Nitro, &t.BareMetal, &t.Burstable, &t.Interfaces, &t.AddressesEach, &t.Disks)

@@ -24,7 +24,7 @@ func TestTypesAreWhatAWSDocuments(t *testing.T) {
 }
 
 func TestTheListSaysWhereItIsFrom(t *testing.T) {
-	head, _, _ := strings.Cut(table, "\n"+Columns[0])
+	head, _, _ := strings.Cut(typesCSV, "\n"+Columns[0])
 	for _, word := range []string{"regions sell", " on 20", "make instance-types"} {
 		if !strings.Contains(head, word) {
 			t.Errorf("the head %q does not say %q", head, word)
@@ -33,7 +33,7 @@ func TestTheListSaysWhereItIsFrom(t *testing.T) {
 }
 
 func TestEveryLineIsWhatItWasReadFrom(t *testing.T) {
-	_, lines, _ := strings.Cut(table, strings.Join(Columns, ",")+"\n")
+	_, lines, _ := strings.Cut(typesCSV, strings.Join(Columns, ",")+"\n")
 	var again strings.Builder
 	for typ := range All() {
 		again.WriteString(typ.Line() + "\n")

@@ -2,8 +2,8 @@ package kopsbin
 
 import "golang.org/x/net/dns/dnsmessage"
 
-// answerDNS gives every zone a name server, and no name an address. kops refuses a cluster with a public zone unless it finds NS
-// records for it, and that is the only lookup that it makes past the proxy.
+// answerDNS answers every NS query with a dummy name server, and every other query with NXDOMAIN. kops rejects a cluster with a
+// public zone unless it finds NS records for the zone. That is the only lookup that bypasses the proxy.
 func answerDNS(query []byte) []byte {
 	var message dnsmessage.Message
 	if message.Unpack(query) != nil || len(message.Questions) != 1 {
@@ -16,11 +16,12 @@ func answerDNS(query []byte) []byte {
 	answer.Authoritative = true
 	answer.RCode = dnsmessage.RCodeNameError
 	if question.Type == dnsmessage.TypeNS {
-		answer.RCode, answer.Answers = dnsmessage.RCodeSuccess, []dnsmessage.Resource{{
+		answer.RCode = dnsmessage.RCodeSuccess
+		answer.Answers = []dnsmessage.Resource{{
 			Header: dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class},
 			Body:   &dnsmessage.NSResource{NS: dnsmessage.MustNewName("ns.invalid.")},
 		}}
 	}
-	packed, _ := answer.Pack() // then the lookup fails
+	packed, _ := answer.Pack() // on error the answer is nil, and the lookup fails
 	return packed
 }

@@ -1,5 +1,5 @@
-// Package kopsbin answers: where is the kops binary of a version, and how does it run in a sandbox?
+// Package kopsbin finds or downloads the kops binary of a version, and runs it in a sandbox.
 //
-// [Finder.Find] returns a [Binary]. A [Workspace] runs it with a scratch directory as its only files and an
+// [Finder.Find] returns a [Binary]. A [Workspace] runs it with access to only a scratch directory, and with an
 // [net/http.Handler] as its only network.
 package kopsbin

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxDownloadBytes is about twice the size of a release, and maxDownloads is how many stay in the cache.
+	// maxDownloadBytes is about twice the size of a release. maxDownloads is the number of binaries that the cache keeps.
 	maxDownloadBytes = 512 << 20
 	maxDownloads     = 8
 	downloadTimeout  = 15 * time.Minute
@@ -27,8 +27,8 @@ const (
 	retryDownloadAfter = 5 * time.Minute
 )
 
-// A download is the last attempt to download one version.
-type download struct {
+// A downloadAttempt serializes the downloads of one version, and records the last failure.
+type downloadAttempt struct {
 	sync.Mutex
 	err      error
 	failedAt time.Time
@@ -42,20 +42,22 @@ func (f *Finder) downloadPath(version string) string {
 	return filepath.Join(f.config.Cache, "downloads", "kops-"+version)
 }
 
-func (f *Finder) download(ctx context.Context, version string) (Binary, error) {
+// downloadBinary downloads a version of kops from the mirror into the cache directory, and verifies the version that it
+// reports. After a failure it returns the same error for retryDownloadAfter.
+func (f *Finder) downloadBinary(ctx context.Context, version string) (Binary, error) {
 	if tenantOf(ctx).fork {
 		return Binary{}, errors.New("nothing is downloaded for a pull request from a fork")
 	}
 	if f.config.Cache == "" {
 		return Binary{}, errors.New("a download needs a cache directory: set XDG_CACHE_HOME")
 	}
-	entry, _ := f.downloads.LoadOrStore(version, &download{})
-	last := entry.(*download)
+	entry, _ := f.downloads.LoadOrStore(version, &downloadAttempt{})
+	last := entry.(*downloadAttempt)
 	last.Lock()
 	defer last.Unlock()
 	path := f.downloadPath(version)
-	if binary, err := f.inspect(ctx, path); err == nil && binary.Version == version {
-		return binary, nil // another caller was first
+	if binary, err := f.inspectBinary(ctx, path); err == nil && binary.Version == version {
+		return binary, nil // a concurrent call has downloaded it
 	}
 	if last.err != nil && time.Since(last.failedAt) < retryDownloadAfter {
 		return Binary{}, last.err
@@ -63,7 +65,7 @@ func (f *Finder) download(ctx context.Context, version string) (Binary, error) {
 	var binary Binary
 	err := f.saveRelease(ctx, releaseURL(f.config.Mirror, version), path)
 	if err == nil {
-		binary, err = f.inspect(ctx, path)
+		binary, err = f.inspectBinary(ctx, path)
 	}
 	if err == nil && binary.Version != version {
 		err = fmt.Errorf("it is kops %s", binary.Version)
@@ -73,14 +75,16 @@ func (f *Finder) download(ctx context.Context, version string) (Binary, error) {
 		return binary, nil
 	}
 	_ = os.Remove(path)
-	if err = fmt.Errorf("the download failed: %w", err); ctx.Err() == nil {
+	err = fmt.Errorf("the download failed: %w", err)
+	if ctx.Err() == nil {
 		last.err = err
 		last.failedAt = time.Now()
 	}
 	return Binary{}, err
 }
 
-// saveRelease makes the file executable only once it has the published digest.
+// saveRelease downloads the URL from to path. It makes the file executable only after verifying it against the published
+// .sha256 file and the allow-list.
 func (f *Finder) saveRelease(ctx context.Context, from, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, downloadTimeout)
 	defer cancel()
@@ -123,7 +127,8 @@ var downloadClient = &http.Client{CheckRedirect: func(next *http.Request, via []
 	return nil
 }}
 
-// copyURL names only the host in errors, which reach pull requests: a mirror's URL may have credentials.
+// copyURL downloads a URL into a writer, and fails if the body exceeds limit bytes. Its errors name only the file and the host,
+// because they are shown in pull requests and a mirror's URL may contain credentials.
 func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
@@ -147,7 +152,8 @@ func copyURL(ctx context.Context, to io.Writer, from string, limit int64) error 
 	return nil
 }
 
-// pruneDownloads removes the oldest downloads, and what a killed process left of one. A version that is still needed is downloaded again.
+// pruneDownloads keeps the newest maxDownloads binaries, and removes partial files left by a killed process. A removed version
+// is downloaded again when it is needed.
 func pruneDownloads(dir string) {
 	entries, _ := os.ReadDir(dir)
 	var complete []os.FileInfo

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// DefaultVersion is the kops that make builds, and the one that a new cluster gets unless it names another.
+	// DefaultVersion is the kops version that the Makefile builds. A new cluster gets it unless its manifest names another.
 	DefaultVersion = "1.36.2"
 	// OldestMinor is the oldest supported minor version: the first that make soak ONLY=kops-versions tests.
 	OldestMinor = "1.32"
@@ -29,13 +29,13 @@ const (
 )
 
 var (
-	// ErrNotFound is wrapped by errors that say that no allowed source has a version of kops.
+	// ErrNotFound means that no allowed source has the requested version of kops.
 	ErrNotFound = errors.New("kops is not installed")
-	// ErrUnsupported is wrapped by errors that say that a version is outside the supported range.
+	// ErrUnsupported means that a version of kops is outside the supported range.
 	ErrUnsupported = errors.New("unsupported version of kops")
 )
 
-// A Binary is one kops program.
+// A Binary is a kops executable.
 type Binary struct {
 	Path string
 	// Version is what the program reports, as in 1.36.2.
@@ -43,8 +43,9 @@ type Binary struct {
 	// Digest is the SHA-256 of the file, in hex.
 	Digest string
 
-	// pinned is the file's fingerprint if its digest is on an allow-list. A file that has changed since is not run.
-	pinned string
+	// pinnedFingerprint is the [fileFingerprint] from when the digest was checked against the allow-list, or empty if there is
+	// no allow-list. If the file has changed since, it is not run.
+	pinnedFingerprint string
 }
 
 // Config says where kops may come from. Only the operator sets it.
@@ -53,9 +54,10 @@ type Config struct {
 	Dirs []string
 	// Cache is a directory for downloads and digests. It may be empty.
 	Cache string
-	// Mirror has vVERSION/kops-OS-ARCH and that file's .sha256 below it, like [Releases]. If it is empty, nothing is downloaded.
+	// Mirror is a base URL that serves vVERSION/kops-OS-ARCH and that file's .sha256, like [Releases]. If it is empty, nothing
+	// is downloaded.
 	Mirror string
-	// Digests are the SHA-256 digests, in hex, of the only binaries that may run. If there are none, every binary may.
+	// Digests is an allow-list of SHA-256 digests, in hex. If it is empty, any binary may run.
 	Digests []string
 }
 
@@ -64,7 +66,7 @@ var (
 	versionPattern = regexp.MustCompile(`^[0-9]{1,3}\.[0-9]{1,3}\.[0-9]{1,3}(-(alpha|beta|rc)\.[0-9]{1,3})?$`)
 )
 
-// Validate reports malformed digests, and a mirror that could not be trusted.
+// Validate returns an error for a malformed digest or mirror URL, and for an HTTP mirror without an allow-list of digests.
 func (c Config) Validate() error {
 	for _, digest := range c.Digests {
 		if !digestPattern.MatchString(digest) {
@@ -75,7 +77,8 @@ func (c Config) Validate() error {
 		return nil
 	}
 	mirror, err := url.Parse(c.Mirror)
-	if err != nil || mirror.Host == "" || mirror.Scheme != "https" && mirror.Scheme != "http" {
+	isHTTPURL := err == nil && (mirror.Scheme == "https" || mirror.Scheme == "http")
+	if !isHTTPURL || mirror.Host == "" {
 		return errors.New("the kops mirror must be a URL such as https://mirror.example.com/kops")
 	}
 	if mirror.Scheme == "http" && len(c.Digests) == 0 {
@@ -84,10 +87,10 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// An UnsupportedError is about a version outside the supported range. It wraps [ErrUnsupported].
+// An UnsupportedError reports a kops version outside the supported range. It wraps [ErrUnsupported].
 type UnsupportedError struct {
 	Version string
-	// TooOld means that the cluster can move to a supported version.
+	// TooOld is true if the version is below the range, so the cluster can be upgraded to a supported one.
 	TooOld bool
 }
 
@@ -95,12 +98,12 @@ func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
 
 func (e *UnsupportedError) Error() string { return e.Cause() + "; " + e.Remedy() }
 
-// Cause is the message without the remedy.
+// Cause returns the error message without the remedy.
 func (e *UnsupportedError) Cause() string {
 	return fmt.Sprintf("kops %s is not supported, only %s to %s", e.Version, OldestMinor, NewestMinor)
 }
 
-// Remedy is what a user can do.
+// Remedy returns advice for the user.
 func (e *UnsupportedError) Remedy() string {
 	if e.TooOld {
 		return fmt.Sprintf("write quorate.dev/kops-version: %q, or another supported version", DefaultVersion)
@@ -127,9 +130,9 @@ type NotFoundError struct {
 	Version string
 	// Installed are the other versions that were found, the oldest first.
 	Installed []string
-	// Rejected says, for each binary or download that could not be used, why.
+	// Rejected has the reason for each binary or download that could not be used.
 	Rejected []string
-	// Remedy is what the operator can do.
+	// Remedy tells the operator how to install the version.
 	Remedy string
 }
 
@@ -137,7 +140,7 @@ func (e *NotFoundError) Unwrap() error { return ErrNotFound }
 
 func (e *NotFoundError) Error() string { return e.Cause() + "; " + e.Remedy }
 
-// Cause is the message without the remedy.
+// Cause returns the error message without the remedy.
 func (e *NotFoundError) Cause() string {
 	details := slices.Clone(e.Rejected)
 	if len(e.Installed) > 0 {
@@ -152,47 +155,48 @@ func (e *NotFoundError) Cause() string {
 // A Finder finds kops binaries. It is safe for concurrent use.
 type Finder struct {
 	config Config
-	// inspections has an *inspection for each fingerprint, and downloads a *download for each version.
+	// inspections maps a file fingerprint to its *inspection. downloads maps a version to its *downloadAttempt.
 	inspections, downloads sync.Map
 }
 
-// NewFinder does no I/O.
+// NewFinder returns a Finder for the configured sources. It does no I/O.
 func NewFinder(config Config) *Finder { return &Finder{config: config} }
 
-// Find returns exactly the given version of kops, or [DefaultVersion] for an empty one. For a binary that it has seen
-// before, it starts no process. The error wraps [ErrUnsupported], or is a [*NotFoundError], unless ctx has ended.
+// Find returns the binary of exactly the given kops version, or of [DefaultVersion] if version is empty. It starts no process
+// for a binary that it has seen before. Unless ctx has ended, the error wraps [ErrUnsupported] or is a [*NotFoundError].
 func (f *Finder) Find(ctx context.Context, version string) (Binary, error) {
 	version = cmp.Or(version, DefaultVersion)
 	if err := CheckVersion(version); err != nil {
 		return Binary{}, err
 	}
-	missing := &NotFoundError{Version: version}
-	for _, path := range f.candidates(version) {
-		switch binary, err := f.inspect(ctx, path); {
+	notFound := &NotFoundError{Version: version}
+	for _, path := range f.candidatePaths(version) {
+		switch binary, err := f.inspectBinary(ctx, path); {
 		case ctx.Err() != nil:
 			return Binary{}, ctx.Err()
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
-			missing.Rejected = append(missing.Rejected, err.Error())
+			notFound.Rejected = append(notFound.Rejected, err.Error())
 		case binary.Version == version:
 			return binary, nil
 		case filepath.Base(path) == "kops-"+version:
-			missing.Rejected = append(missing.Rejected, path+" is kops "+binary.Version)
+			notFound.Rejected = append(notFound.Rejected, path+" is kops "+binary.Version)
 		}
 	}
 	if f.config.Mirror != "" {
-		binary, err := f.download(ctx, version)
+		binary, err := f.downloadBinary(ctx, version)
 		if err == nil || ctx.Err() != nil {
 			return binary, ctx.Err()
 		}
-		missing.Rejected = append(missing.Rejected, err.Error())
+		notFound.Rejected = append(notFound.Rejected, err.Error())
 	}
-	missing.Installed, missing.Remedy = f.installed(ctx), f.remedy(version)
-	return Binary{}, missing
+	notFound.Installed = f.installedVersions(ctx)
+	notFound.Remedy = f.installInstructions(version)
+	return Binary{}, notFound
 }
 
-// candidates are the paths that may have the version, which may be a glob pattern.
-func (f *Finder) candidates(version string) []string {
+// candidatePaths returns the paths at which a version may be installed, in search order. version may be a glob pattern.
+func (f *Finder) candidatePaths(version string) []string {
 	var paths []string
 	for _, dir := range f.config.Dirs {
 		paths = append(paths, filepath.Join(dir, "kops-"+version), filepath.Join(dir, "kops", "kops"), filepath.Join(dir, "kops"))
@@ -203,13 +207,13 @@ func (f *Finder) candidates(version string) []string {
 	return paths
 }
 
-// installed returns the supported versions that are there without a download, the oldest first.
-func (f *Finder) installed(ctx context.Context) []string {
+// installedVersions returns the supported versions that are available without a download, oldest first.
+func (f *Finder) installedVersions(ctx context.Context) []string {
 	versions := map[string]bool{}
-	for _, pattern := range f.candidates("1.*") {
-		paths, _ := filepath.Glob(pattern) // a directory with a malformed name is only missing from a hint
+	for _, pattern := range f.candidatePaths("1.*") {
+		paths, _ := filepath.Glob(pattern) // a malformed pattern only makes the list in an error message incomplete
 		for _, path := range paths {
-			if binary, err := f.inspect(ctx, path); err == nil && CheckVersion(binary.Version) == nil {
+			if binary, err := f.inspectBinary(ctx, path); err == nil && CheckVersion(binary.Version) == nil {
 				versions[binary.Version] = true
 			}
 		}
@@ -217,7 +221,8 @@ func (f *Finder) installed(ctx context.Context) []string {
 	return slices.SortedFunc(maps.Keys(versions), func(a, b string) int { return semver.Compare("v"+a, "v"+b) })
 }
 
-func (f *Finder) remedy(version string) string {
+// installInstructions tells the operator how to make a version available with the current configuration.
+func (f *Finder) installInstructions(version string) string {
 	remedy := "save " + releaseURL(Releases, version) + " as an executable kops-" + version
 	if len(f.config.Dirs) > 0 {
 		remedy += " in " + f.config.Dirs[0]

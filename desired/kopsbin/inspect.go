@@ -19,16 +19,17 @@ import (
 	"github.com/quorate/quorate/internal/sandbox"
 )
 
-// An inspection is what is known about one state of one file.
+// An inspection caches the digest and kops version of a file, for one fingerprint of that file.
 type inspection struct {
 	sync.Mutex
 	digest, version string
-	// err is a failure that another try would repeat.
+	// err is a permanent failure to get the version. Transient failures are not cached.
 	err error
 }
 
-// fingerprint changes when the file does. Unlike the modification time, the change time cannot be set back.
-func fingerprint(path string) (string, error) {
+// fileFingerprint returns a hash of a file's path and metadata, which changes whenever the file does. It includes the ctime,
+// which cannot be set back like the mtime. The error is [fs.ErrNotExist] if path is not a regular file.
+func fileFingerprint(path string) (string, error) {
 	var info unix.Stat_t
 	if err := unix.Stat(path, &info); err != nil || info.Mode&unix.S_IFMT != unix.S_IFREG {
 		return "", fs.ErrNotExist
@@ -39,8 +40,9 @@ func fingerprint(path string) (string, error) {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, path, info.Ino, info.Size, info.Mtim, info.Ctim))), nil
 }
 
-// inspect returns the digest and the version of a file, or [fs.ErrNotExist]. A file that is not allowed is never run.
-func (f *Finder) inspect(ctx context.Context, path string) (Binary, error) {
+// inspectBinary returns the digest and kops version of a file, or [fs.ErrNotExist]. If there is an allow-list, it never runs a
+// file whose digest is not listed.
+func (f *Finder) inspectBinary(ctx context.Context, path string) (Binary, error) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return Binary{}, fs.ErrNotExist
@@ -48,38 +50,40 @@ func (f *Finder) inspect(ctx context.Context, path string) (Binary, error) {
 	if path, err = filepath.Abs(path); err != nil {
 		return Binary{}, err
 	}
-	key, err := fingerprint(path)
+	fingerprint, err := fileFingerprint(path)
 	if err != nil {
 		return Binary{}, err
 	}
-	entry, _ := f.inspections.LoadOrStore(key, &inspection{})
-	known := entry.(*inspection)
-	known.Lock()
-	defer known.Unlock()
-	if known.digest == "" {
-		if known.digest, err = f.loadDigest(path, key); err != nil {
+	entry, _ := f.inspections.LoadOrStore(fingerprint, &inspection{})
+	cached := entry.(*inspection)
+	cached.Lock()
+	defer cached.Unlock()
+	if cached.digest == "" {
+		if cached.digest, err = f.loadDigest(path, fingerprint); err != nil {
 			return Binary{}, err
 		}
 	}
-	binary := Binary{Path: path, Digest: known.digest}
+	binary := Binary{Path: path, Digest: cached.digest}
 	if len(f.config.Digests) > 0 {
-		if binary.pinned = key; !slices.Contains(f.config.Digests, known.digest) {
-			return Binary{}, fmt.Errorf("%s has the digest %s, which is not allowed", path, known.digest)
+		binary.pinnedFingerprint = fingerprint
+		if !slices.Contains(f.config.Digests, cached.digest) {
+			return Binary{}, fmt.Errorf("%s has the digest %s, which is not allowed", path, cached.digest)
 		}
 	}
-	if known.version == "" && known.err == nil {
-		known.version, err = f.loadVersion(ctx, binary)
+	if cached.version == "" && cached.err == nil {
+		cached.version, err = f.loadVersion(ctx, binary)
 		if _, exited := errors.AsType[ExitError](err); exited || errors.As(err, new(sandbox.LimitError)) {
-			known.err = err
+			cached.err = err
 		}
 	} else {
-		err = known.err
+		err = cached.err
 	}
-	binary.Version = known.version
+	binary.Version = cached.version
 	return binary, err
 }
 
-// loadDigest does not rely on the cache directory if there is an allow-list: each process then hashes a file once.
+// loadDigest returns the SHA-256 of a file, from the cache directory if possible. With an allow-list it does not trust the
+// cache, so each process hashes the file once.
 func (f *Finder) loadDigest(path, fingerprint string) (string, error) {
 	if digest := f.readCache("digests", fingerprint); digestPattern.MatchString(digest) && len(f.config.Digests) == 0 {
 		return digest, nil
@@ -98,6 +102,7 @@ func (f *Finder) loadDigest(path, fingerprint string) (string, error) {
 	return digest, nil
 }
 
+// loadVersion returns the version that a binary reports, from the cache directory or else by running kops version.
 func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error) {
 	if version := f.readCache("versions", binary.Digest); versionPattern.MatchString(version) {
 		return version, nil
@@ -107,8 +112,8 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 		return "", err
 	}
 	defer w.Close()
-	// It takes no slot: this happens once for each binary, and others wait for the answer.
-	out, err := w.run(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
+	// Do not wait for a slot: this runs once per binary, and other callers are waiting for the result.
+	out, err := w.runInSandbox(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
 	version := strings.TrimSpace(string(out.Stdout))
 	if err == nil && !versionPattern.MatchString(version) {
 		err = ExitError{fmt.Sprintf("it prints %.40q", version)}
@@ -120,7 +125,7 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 	return version, nil
 }
 
-// readCache returns nothing for an entry that is missing or half written.
+// readCache returns an entry of the cache directory, or "" if it is missing or only partly written.
 func (f *Finder) readCache(kind, key string) string {
 	if f.config.Cache == "" {
 		return ""
@@ -132,7 +137,7 @@ func (f *Finder) readCache(kind, key string) string {
 	return ""
 }
 
-// writeCache ignores errors: without the entry, the next process does the work again.
+// writeCache stores an entry in the cache directory. It ignores errors: without the entry, the next process repeats the work.
 func (f *Finder) writeCache(kind, key, value string) {
 	if dir := filepath.Join(f.config.Cache, kind); f.config.Cache != "" && os.MkdirAll(dir, 0o700) == nil {
 		_ = os.WriteFile(filepath.Join(dir, key), []byte(value+"\n"), 0o600)

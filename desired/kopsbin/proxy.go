@@ -16,14 +16,15 @@ import (
 	"time"
 )
 
-// An authority signs certificates for whatever host kops connects to. Only kops trusts it, and its key never leaves this process.
-type authority struct {
+// A certificateAuthority signs certificates for any host that kops connects to. Only kops trusts it, and its key never leaves
+// this process.
+type certificateAuthority struct {
 	certificate *x509.Certificate
 	key         ed25519.PrivateKey
 	pem         []byte
 }
 
-var loadAuthority = sync.OnceValues(func() (*authority, error) {
+var loadAuthority = sync.OnceValues(func() (*certificateAuthority, error) {
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -38,10 +39,10 @@ var loadAuthority = sync.OnceValues(func() (*authority, error) {
 		return nil, fmt.Errorf("create the certificate of kops's proxy: %w", err)
 	}
 	certificate, err := x509.ParseCertificate(der)
-	return &authority{certificate, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, err
+	return &certificateAuthority{certificate, key, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, err
 })
 
-func (a *authority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (a *certificateAuthority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	template := &x509.Certificate{DNSNames: []string{hello.ServerName}, NotBefore: a.certificate.NotBefore, NotAfter: a.certificate.NotAfter}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, a.key.Public(), a.key)
 	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: a.key}, err
@@ -50,8 +51,9 @@ func (a *authority) issueCertificate(hello *tls.ClientHelloInfo) (*tls.Certifica
 // maxRequestBytes is far above the largest file that kops writes to a state store.
 const maxRequestBytes = 16 << 20
 
-// proxy returns an HTTP proxy that connects to nothing: it terminates TLS, and sends every request to the handler.
-func (a *authority) proxy(handler http.Handler) func(net.Listener) {
+// newProxy returns a function that serves an HTTP proxy on a listener. The proxy makes no outgoing connections: it terminates
+// TLS, and sends every request to the handler.
+func (a *certificateAuthority) newProxy(handler http.Handler) func(net.Listener) {
 	config := &tls.Config{GetCertificate: a.issueCertificate, CurvePreferences: []tls.CurveID{tls.X25519}, MinVersion: tls.VersionTLS13}
 	return func(listener net.Listener) {
 		tunnels := &tunnelListener{Listener: listener, conns: make(chan net.Conn), closed: make(chan struct{})}
@@ -60,8 +62,8 @@ func (a *authority) proxy(handler http.Handler) func(net.Listener) {
 			if r.Method != http.MethodConnect {
 				http.MaxBytesHandler(handler, maxRequestBytes).ServeHTTP(w, r)
 			} else if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
-				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // the handshake fails if this does
-				tunnels.add(tls.Server(conn, config))
+				_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n") // a write error also fails the TLS handshake
+				tunnels.enqueue(tls.Server(conn, config))
 			}
 		})
 		go server.Serve(tunnels)
@@ -77,7 +79,8 @@ type tunnelListener struct {
 	closed chan struct{}
 }
 
-func (l *tunnelListener) add(conn net.Conn) {
+// enqueue hands a connection to Accept, or closes it if the listener is closed.
+func (l *tunnelListener) enqueue(conn net.Conn) {
 	select {
 	case l.conns <- conn:
 	case <-l.closed:
@@ -94,7 +97,7 @@ func (l *tunnelListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close is called once: the server guards it.
+// Close unblocks Accept and enqueue. http.Server guarantees that it is called only once.
 func (l *tunnelListener) Close() error {
 	close(l.closed)
 	return nil

@@ -27,7 +27,7 @@ type Workspace struct {
 	Network http.Handler
 	// Log, if set, gets a copy of kops's standard error as it is written.
 	Log io.Writer
-	// Timeout bounds each run, without the wait for its turn. Zero means the sandbox's default.
+	// Timeout limits each run, not counting the wait for a free slot. Zero means the sandbox's default.
 	Timeout time.Duration
 
 	binary Binary
@@ -71,7 +71,7 @@ func (w *Workspace) Write(name string, data []byte) error {
 	return w.WriteFile(name, data, 0o600)
 }
 
-// An ExitError means that kops ran and failed. That is usually its verdict on the input.
+// An ExitError means that kops ran and exited with an error, usually because it rejects the input.
 type ExitError struct {
 	// Message is kops's own error, without its log. It may have several lines.
 	Message string
@@ -79,20 +79,22 @@ type ExitError struct {
 
 func (e ExitError) Error() string { return e.Message }
 
-// Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError].
-// It waits while too many others run; see [ForPullRequest].
+// Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError]. It first waits for a
+// free slot if too many kops processes are running; see [MaxProcesses] and [ForPullRequest].
 func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
 	release, err := acquireSlot(ctx)
 	if err != nil {
 		return sandbox.Output{}, err
 	}
 	defer release()
-	return w.run(ctx, sandbox.Limits{WallTime: w.Timeout}, args...)
+	return w.runInSandbox(ctx, sandbox.Limits{WallTime: w.Timeout}, args...)
 }
 
-func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
-	if w.binary.pinned != "" {
-		if now, _ := fingerprint(w.binary.Path); now != w.binary.pinned {
+// runInSandbox runs kops without waiting for a slot. It refuses to run a binary that has changed since its digest was checked
+// against the allow-list.
+func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
+	if w.binary.pinnedFingerprint != "" {
+		if current, _ := fileFingerprint(w.binary.Path); current != w.binary.pinnedFingerprint {
 			return sandbox.Output{}, fmt.Errorf("%s has changed since its digest was checked", w.binary.Path)
 		}
 	}
@@ -114,11 +116,11 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 			return sandbox.Output{}, err
 		}
 		command.Env = append(command.Env, "SSL_CERT_FILE="+filepath.Join(w.Name(), caFile), "SSL_CERT_DIR="+filepath.Join(w.Name(), "none"))
-		command.Proxy = ca.proxy(w.Network)
+		command.Proxy = ca.newProxy(w.Network)
 		command.Resolver = answerDNS
 	}
-	if len(args) > 0 && runs[args[0]] != nil {
-		runs[args[0]].Add(1)
+	if len(args) > 0 && runCounts[args[0]] != nil {
+		runCounts[args[0]].Add(1)
 	}
 	out, err := sandbox.Run(ctx, command)
 	if err != nil {
@@ -130,13 +132,13 @@ func (w *Workspace) run(ctx context.Context, limits sandbox.Limits, args ...stri
 	return out, nil
 }
 
-// runs counts the processes by the first word of their command.
-var runs = map[string]*atomic.Int64{"create": {}, "distrust": {}, "get": {}, "promote": {}, "toolbox": {}, "update": {}, "version": {}}
+// runCounts counts the kops processes that were started, by subcommand.
+var runCounts = map[string]*atomic.Int64{"create": {}, "distrust": {}, "get": {}, "promote": {}, "toolbox": {}, "update": {}, "version": {}}
 
 // Runs returns how often this process has started kops, by the first word of the command, such as "update".
 func Runs() map[string]int64 {
 	counts := map[string]int64{}
-	for command, count := range runs {
+	for command, count := range runCounts {
 		counts[command] = count.Load()
 	}
 	return counts
@@ -145,12 +147,13 @@ func Runs() map[string]int64 {
 const caFile = "proxy-ca.pem"
 
 var (
-	// crashLine is how a Go program and klog begin to say why they exit, before they list the goroutines.
+	// crashLine matches the line with which a Go panic or a fatal klog message starts, before the goroutine dump.
 	crashLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |F[0-9]{4} ).*`)
 	errorLine = regexp.MustCompile(`(?m)^Error: `)
 )
 
-// errorMessage finds the reason for a failure in kops's standard error.
+// errorMessage extracts the reason for a failure from kops's standard error: a crash, the text after "Error: ", or else the
+// last line.
 func errorMessage(stderr string) string {
 	if line := crashLine.FindString(stderr); line != "" {
 		return line

@@ -7,32 +7,34 @@ import (
 	"github.com/quorate/quorate/internal/sandbox"
 )
 
-// MaxProcesses is how many kops processes run at once. Half of them are for pull requests, and half for all else.
-// The chart's memory limit has room for that many at their limit.
+// MaxProcesses is the maximum number of concurrent kops processes. Half of the slots are for pull requests, and half for
+// everything else. The Helm chart's memory limit allows for that many processes at their own limit.
 const MaxProcesses = 4
 
-// The slots belong to the process, like its memory limit. Waiters get them in the order in which they came.
+// These semaphores are global, because the memory limit applies to the whole process. Waiters are served in FIFO order.
 var (
 	branchSlots      = make(chan struct{}, MaxProcesses/2)
 	pullRequestSlots = make(chan struct{}, MaxProcesses/2)
 )
 
-// A tenant is on whose behalf kops runs.
+// A tenant is the party that kops runs for: a pull request, a CLI command, or by default the merged commits.
 type tenant struct {
-	// slots are taken in order.
+	// slots are the semaphores that each run must acquire, in this order.
 	slots []chan struct{}
 	fork  bool
 }
 
 type tenantKey struct{}
 
-// ForPullRequest returns the context for all work on one pull request. With it, one kops runs at a time, so the pull request
-// leaves a slot to the others, and takes none from merged commits. For a fork, kops is never downloaded and never runs unconfined.
+// ForPullRequest returns the context for all work on one pull request. It allows one kops process at a time, so the pull
+// request leaves a slot for other pull requests, and takes none from merged commits. For a fork, kops is never downloaded, and
+// never runs without the sandbox.
 func ForPullRequest(ctx context.Context, fork bool) context.Context {
 	return context.WithValue(ctx, tenantKey{}, tenant{[]chan struct{}{make(chan struct{}, 1), pullRequestSlots}, fork})
 }
 
-// WithProcesses returns a context with n slots of its own. It is for a command, which has no memory limit to share with others.
+// WithProcesses returns a context that allows n concurrent kops processes, independently of [MaxProcesses]. It is for CLI
+// commands, which do not share the service's memory limit.
 func WithProcesses(ctx context.Context, n int) context.Context {
 	return context.WithValue(ctx, tenantKey{}, tenant{slots: []chan struct{}{make(chan struct{}, n)}})
 }
@@ -44,7 +46,8 @@ func tenantOf(ctx context.Context) tenant {
 	return tenant{slots: []chan struct{}{branchSlots}}
 }
 
-// acquireSlot waits until the context's tenant may start kops.
+// acquireSlot waits until the context's tenant may start kops, and returns a function that frees the slot. For a fork, it
+// returns an error if the sandbox is not enforced.
 func acquireSlot(ctx context.Context) (release func(), err error) {
 	t := tenantOf(ctx)
 	taken := 0

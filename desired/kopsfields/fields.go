@@ -1,7 +1,8 @@
-// Package kopsfields answers: which fields does this version of kops know, and of which types?
+// Package kopsfields discovers which manifest fields a version of kops knows, and their types.
 //
-// kops has no schema to print, and ignores unknown fields. But it refuses a value of the wrong type, and says which type it
-// wanted. A [Prober] asks it so about the fields that manifests use, and caches the answers by kops binary (ADR 38).
+// kops cannot print its schema, and ignores unknown fields. But it rejects a value of the wrong type, and names the type that
+// it expected. A [Prober] uses those errors to probe the fields that manifests use, and caches the results for each kops binary
+// (ADR 38).
 package kopsfields
 
 import (
@@ -20,124 +21,133 @@ import (
 // ErrNoKops wraps the error of [Prober.Find].
 var ErrNoKops = errors.New("no kops to ask about fields")
 
-// A Prober learns the fields of kops binaries. It is safe for concurrent use.
+// A Prober discovers the fields of kops binaries. It is safe for concurrent use.
 type Prober struct {
-	// Find returns the kops of a version; [kopsbin.Finder.Find] does.
+	// Find returns the kops binary of a version. It is usually [kopsbin.Finder.Find].
 	Find func(ctx context.Context, version string) (kopsbin.Binary, error)
-	// Cache holds what was learned of each binary.
+	// Cache stores the probed fields of each binary.
 	Cache *durable.Cache
 
 	mu sync.Mutex
-	// learned is by the digest of the binary. Its maps are replaced, never changed.
-	learned map[string]kopsspec.Fields
+	// fieldsByDigest has the probed fields of each binary. Its values are replaced, never modified, so they can be read without
+	// the lock.
+	fieldsByDigest map[string]kopsspec.Fields
 }
 
-// Bounds of the work for hostile manifests. kops has about 1,500 fields, and a large manifest uses 300.
+// Limits on the work that a hostile manifest can cause. kops has about 1,500 fields, and a large manifest uses 300.
 const (
 	maxRuns         = 8
 	maxFieldsPerRun = 500
-	// maxSuggestions is how many unknown fields of one call get a search for similar names.
+	// maxSuggestions is the number of unknown fields, per call of Schema, for which similar names are probed.
 	maxSuggestions = 30
-	// maxLearned is the size from which the fields that kops does not have are forgotten.
-	maxLearned = 20_000
+	// maxCachedFields is the cache size above which the entries for unknown fields are dropped.
+	maxCachedFields = 20_000
 )
 
-// Schema returns the schema of a version of kops for these documents. It starts kops only for fields that it has not asked that
-// binary about before. kops sees their names, and nothing else of the documents. The error may be [kopsspec.ErrTooManyFields].
+// Schema returns the schema that a version of kops has for the fields of these documents. It runs kops only for fields that
+// were not probed with that binary before. kops sees the field names, but no values of the documents. The error may be
+// [kopsspec.ErrTooManyFields], or wrap [ErrNoKops].
 func (p *Prober) Schema(ctx context.Context, version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 	binary, err := p.Find(ctx, version)
 	if err != nil {
 		return kopsspec.Schema{}, fmt.Errorf("%w: %w", ErrNoKops, err)
 	}
-	known := p.load(binary)
-	l := lesson{prober: p, binary: binary, fields: maps.Clone(known)}
+	known := p.loadFields(binary)
+	session := probeSession{prober: p, binary: binary, fields: maps.Clone(known)}
 	for runs := 0; ; runs++ {
-		questions, searched := l.nextQuestions(documents)
-		if len(questions)+len(searched) == 0 {
+		toProbe, searched := session.nextBatch(documents)
+		if len(toProbe)+len(searched) == 0 {
 			break
 		}
 		if runs == maxRuns {
 			return kopsspec.Schema{}, kopsspec.ErrTooManyFields
 		}
-		if err := probe(ctx, binary, questions, l.fields); err != nil {
+		if err := probeFields(ctx, binary, toProbe, session.fields); err != nil {
 			return kopsspec.Schema{}, fmt.Errorf("ask kops %s about the fields of the manifests: %w", binary.Version, err)
 		}
 		for _, field := range searched {
-			l.fields.Add(field, kopsspec.TypeUnknown)
+			session.fields.Add(field, kopsspec.TypeUnknown)
 		}
 	}
-	if !maps.Equal(known, l.fields) {
-		p.save(binary, l.fields)
+	if !maps.Equal(known, session.fields) {
+		p.saveFields(binary, session.fields)
 	}
-	return l.fields.Schema(), nil
+	return session.fields.Schema(), nil
 }
 
-// A lesson is one call of [Prober.Schema].
-type lesson struct {
-	prober   *Prober
-	binary   kopsbin.Binary
-	fields   kopsspec.Fields
-	searches int
-	names    []string // nil until they are needed
+// A probeSession is the state of one call of [Prober.Schema].
+type probeSession struct {
+	prober         *Prober
+	binary         kopsbin.Binary
+	fields         kopsspec.Fields
+	searches       int
+	candidateNames []string // nil until they are needed
 }
 
-// nextQuestions are the fields to probe. They include all that resemble the unknown fields in searched.
-func (l *lesson) nextQuestions(documents []kopsspec.Source) (questions, searched []kopsspec.Field) {
-	for field := range l.fields.Missing(documents) {
+// nextBatch returns the fields to probe in the next run of kops. searched are fields that kops does not have. toProbe includes
+// the fields with names similar to theirs, so that a correction can be suggested.
+func (s *probeSession) nextBatch(documents []kopsspec.Source) (toProbe, searched []kopsspec.Field) {
+	for field := range s.fields.Missing(documents) {
 		switch {
-		case len(questions) >= maxFieldsPerRun:
-			return questions, searched
-		case l.fields[field.String()] == "":
-			questions = append(questions, field)
-		case l.searches < maxSuggestions:
-			l.searches++
-			questions = append(questions, l.similarFields(field)...)
+		case len(toProbe) >= maxFieldsPerRun:
+			return toProbe, searched
+		case s.fields[field.String()] == "":
+			toProbe = append(toProbe, field)
+		case s.searches < maxSuggestions:
+			s.searches++
+			toProbe = append(toProbe, s.similarFields(field)...)
 			searched = append(searched, field)
 		}
 	}
-	return questions, searched
+	return toProbe, searched
 }
 
-func (l *lesson) similarFields(unknown kopsspec.Field) (similar []kopsspec.Field) {
-	if l.names == nil && !l.prober.Cache.Load("names-"+l.binary.Digest, &l.names) {
-		if l.names = fieldNames(l.binary.Path); len(l.names) > 0 {
-			l.prober.Cache.Store("names-"+l.binary.Digest, l.names)
+// similarFields returns the siblings that an unknown field may be a typo of, unless they were probed already. The candidate
+// names come from the kops binary, and are cached.
+func (s *probeSession) similarFields(unknown kopsspec.Field) (similar []kopsspec.Field) {
+	if s.candidateNames == nil && !s.prober.Cache.Load("names-"+s.binary.Digest, &s.candidateNames) {
+		s.candidateNames = extractJSONTagNames(s.binary.Path)
+		if len(s.candidateNames) > 0 {
+			s.prober.Cache.Store("names-"+s.binary.Digest, s.candidateNames)
 		}
 	}
 	parent := unknown[:len(unknown)-1]
 	key := unknown.Key()
-	for _, name := range l.names {
-		if _, near := kopsspec.Nearest(key, slices.Values([]string{name})); near && l.fields[parent.Child(name).String()] == "" {
+	for _, name := range s.candidateNames {
+		if _, isSimilar := kopsspec.Nearest(key, slices.Values([]string{name})); isSimilar && s.fields[parent.Child(name).String()] == "" {
 			similar = append(similar, parent.Child(name))
 		}
 	}
 	return similar[:min(len(similar), maxFieldsPerRun)]
 }
 
-func (p *Prober) load(binary kopsbin.Binary) kopsspec.Fields {
+// loadFields returns the fields probed so far for a binary, from memory or else from the cache. The caller must not modify the
+// result.
+func (p *Prober) loadFields(binary kopsbin.Binary) kopsspec.Fields {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.learned == nil {
-		p.learned = map[string]kopsspec.Fields{}
+	if p.fieldsByDigest == nil {
+		p.fieldsByDigest = map[string]kopsspec.Fields{}
 	}
-	fields := p.learned[binary.Digest]
+	fields := p.fieldsByDigest[binary.Digest]
 	if fields == nil {
 		if !p.Cache.Load(binary.Digest, &fields) || fields == nil {
 			fields = kopsspec.Fields{}
 		}
-		p.learned[binary.Digest] = fields
+		p.fieldsByDigest[binary.Digest] = fields
 	}
 	return fields
 }
 
-// save also keeps what other calls have learned meanwhile.
-func (p *Prober) save(binary kopsbin.Binary, fields kopsspec.Fields) {
+// saveFields merges fields with those that concurrent calls have saved, and writes the result to the cache.
+func (p *Prober) saveFields(binary kopsbin.Binary, fields kopsspec.Fields) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := maps.Clone(p.learned[binary.Digest])
-	if maps.Copy(all, fields); len(all) > maxLearned {
+	all := maps.Clone(p.fieldsByDigest[binary.Digest])
+	maps.Copy(all, fields)
+	if len(all) > maxCachedFields {
 		maps.DeleteFunc(all, func(_, typ string) bool { return typ == kopsspec.TypeNone || typ == kopsspec.TypeUnknown })
 	}
-	p.learned[binary.Digest] = all
+	p.fieldsByDigest[binary.Digest] = all
 	p.Cache.Store(binary.Digest, all)
 }

@@ -17,23 +17,24 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// probeValues are tried in each field: a boolean, a string, and a mapping that no map of kops takes.
+// probeValues are tried in each field: a boolean, a string, and a mapping that is invalid for every map type of kops.
 var probeValues = [...]string{`true`, `"?"`, `{"?":[[[[true]]]]}`}
 
 var (
-	// fieldName matches every field of kops. Other keys are unknown without asking, so no hostile text reaches kops.
+	// fieldName matches every field name of kops. Other keys count as unknown without a probe, so no hostile text reaches kops.
 	fieldName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
-	// verdictLine is the warning of kops get clusters about a configuration that it cannot parse. It goes on with the next one.
-	verdictLine = regexp.MustCompile(`error parsing \S*/(probe-\d+-\d)/config: (.*)`)
-	// lastItem is the error about the item that follows the probe.
-	lastItem   = regexp.MustCompile(`List\.items(\.\d+)? of type `)
-	wantedType = regexp.MustCompile(` of type (\S+)$`)
-	integer    = regexp.MustCompile(`^(int\d*|uint(8|16|32))$`)
+	// parseErrorLine matches the warning that kops get clusters prints for a config it cannot parse, before it continues with
+	// the next one. It captures the probe's name and the error.
+	parseErrorLine = regexp.MustCompile(`error parsing \S*/(probe-\d+-\d)/config: (.*)`)
+	// sentinelItemError matches the error about the second, always invalid item of a [probeDocument].
+	sentinelItemError = regexp.MustCompile(`List\.items(\.\d+)? of type `)
+	wantedType        = regexp.MustCompile(` of type (\S+)$`)
+	integerType       = regexp.MustCompile(`^(int\d*|uint(8|16|32))$`)
 )
 
-// probe adds the types of the fields, which come parents first. One run of kops reads a state store with one folder for each
-// field and value.
-func probe(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.Field, into kopsspec.Fields) error {
+// probeFields runs kops once to find the types of the fields, and adds them to into. Parents must come before their children.
+// kops reads a state store that has one folder for each combination of field and probe value.
+func probeFields(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.Field, into kopsspec.Fields) error {
 	documents := map[string]string{}
 	for i, field := range fields {
 		for j, value := range probeValues {
@@ -42,17 +43,17 @@ func probe(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.Field, 
 			}
 		}
 	}
-	verdicts, err := parseWithKops(ctx, binary, documents)
+	parseErrors, err := parseWithKops(ctx, binary, documents)
 	if err != nil {
 		return err
 	}
 	for i, field := range fields {
-		typ := classify(verdicts[probeName(i, 0)], verdicts[probeName(i, 1)], verdicts[probeName(i, 2)])
+		typ := inferType(parseErrors[probeName(i, 0)], parseErrors[probeName(i, 1)], parseErrors[probeName(i, 2)])
 		if last := field[len(field)-1]; typ == kopsspec.TypeNone && (last == kopsspec.EachItem || last == kopsspec.EachValue) {
 			typ = kopsspec.TypeAny
 		}
 		into.Add(field, typ)
-		if strings.HasSuffix(verdicts[probeName(i, 0)], " of type map[string]string") { // saves a run for labels and the like
+		if strings.HasSuffix(parseErrors[probeName(i, 0)], " of type map[string]string") { // saves a run for labels and the like
 			into.Add(append(slices.Clip(field), kopsspec.EachValue), "string")
 		}
 	}
@@ -61,8 +62,9 @@ func probe(ctx context.Context, binary kopsbin.Binary, fields []kopsspec.Field, 
 
 func probeName(field, value int) string { return fmt.Sprintf("probe-%d-%d", field, value) }
 
-// probeDocument is a list of two items. The second is always wrong, so kops reports on each document, and never takes one for a
-// cluster. It names only the first error.
+// probeDocument returns a kops List of two items. The first sets the field to value. The second is always invalid, so that kops
+// reports an error for every document and never accepts one as a cluster. kops reports only the first error. The result is
+// false if the field has a key that kops cannot have.
 func probeDocument(field kopsspec.Field, value string) (string, bool) {
 	for _, step := range slices.Backward(field[1:]) {
 		switch {
@@ -79,11 +81,12 @@ func probeDocument(field kopsspec.Field, value string) (string, bool) {
 	return `{"apiVersion":"kops.k8s.io/v1alpha2","kind":"` + field[0] + `List","items":[` + value + `,true]}`, true
 }
 
-// parseWithKops returns kops's error about the first item of each document; empty if it has none.
+// parseWithKops has kops parse the documents, and returns the error for the first item of each, by document name. The error is
+// "" if that item is valid.
 func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[string]string) (map[string]string, error) {
-	verdicts := map[string]string{}
+	parseErrors := map[string]string{}
 	if len(documents) == 0 {
-		return verdicts, nil
+		return parseErrors, nil
 	}
 	workspace, err := binary.NewWorkspace()
 	if err != nil {
@@ -95,48 +98,51 @@ func parseWithKops(ctx context.Context, binary kopsbin.Binary, documents map[str
 			return nil, err
 		}
 	}
-	out, err := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state")) // it finds none, and fails
-	for _, match := range verdictLine.FindAllStringSubmatch(string(out.Stderr), -1) {
-		if verdicts[match[1]] = match[2]; lastItem.MatchString(match[2]) {
-			verdicts[match[1]] = ""
+	out, err := workspace.Run(ctx, "get", "clusters", "--state=file://"+filepath.Join(workspace.Name(), "state")) // always fails: there is no valid cluster
+	for _, match := range parseErrorLine.FindAllStringSubmatch(string(out.Stderr), -1) {
+		message := match[2]
+		if sentinelItemError.MatchString(message) {
+			message = ""
 		}
+		parseErrors[match[1]] = message
 	}
-	if len(verdicts) != len(documents) {
-		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(verdicts), len(documents), cmp.Or(err, io.ErrUnexpectedEOF))
+	if len(parseErrors) != len(documents) {
+		return nil, fmt.Errorf("kops reported on %d of %d documents: %w", len(parseErrors), len(documents), cmp.Or(err, io.ErrUnexpectedEOF))
 	}
-	return verdicts, nil
+	return parseErrors, nil
 }
 
-// classify tells the type of a field from kops's errors about the [probeValues].
-func classify(ofBoolean, ofString, ofMapping string) string {
-	wanted := func(verdict string) string {
-		if match := wantedType.FindStringSubmatch(verdict); match != nil {
+// inferType derives the type of a field from kops's errors for the three [probeValues]. An empty error means that kops accepted
+// the value.
+func inferType(boolError, stringError, mappingError string) string {
+	expectedType := func(message string) string {
+		if match := wantedType.FindStringSubmatch(message); match != nil {
 			return match[1]
 		}
 		return ""
 	}
-	switch typ := wanted(ofBoolean); {
-	case ofBoolean == "" && ofString == "":
+	switch typ := expectedType(boolError); {
+	case boolError == "" && stringError == "":
 		return kopsspec.TypeNone
-	case ofBoolean == "":
+	case boolError == "":
 		return "bool"
-	case strings.HasPrefix(ofBoolean, "quantities must match"):
+	case strings.HasPrefix(boolError, "quantities must match"):
 		return "quantity"
-	case ofString == "" && integer.MatchString(typ):
+	case stringError == "" && integerType.MatchString(typ):
 		return "intOrString"
-	case ofString == "":
+	case stringError == "":
 		return "string"
-	case strings.Contains(ofString, "invalid duration"):
+	case strings.Contains(stringError, "invalid duration"):
 		return "duration"
-	case wanted(ofString) != typ || typ == "": // it has a decoder of its own, as a timestamp does
+	case expectedType(stringError) != typ || typ == "": // the type has a custom decoder, like a timestamp
 		return kopsspec.TypeAny
-	case integer.MatchString(typ), typ == "float64":
+	case integerType.MatchString(typ), typ == "float64":
 		return typ
 	case strings.HasPrefix(typ, "[]"):
 		return kopsspec.TypeList
-	case ofMapping == "":
+	case mappingError == "":
 		return kopsspec.TypeObject
-	case wanted(ofMapping) != typ:
+	case expectedType(mappingError) != typ:
 		return kopsspec.TypeMap
 	}
 	return kopsspec.TypeAny
@@ -144,9 +150,9 @@ func classify(ofBoolean, ofString, ofMapping string) string {
 
 var jsonTag = regexp.MustCompile(`^([a-zA-Z][A-Za-z0-9_-]*)[",]`)
 
-// fieldNames are the names in the json tags of a Go program, sorted: those of kops's fields, among thousands of others. They are
-// only candidates for a suggestion, so a program that cannot be read has none.
-func fieldNames(program string) []string {
+// extractJSONTagNames returns the names in the json struct tags of a Go binary, sorted. For kops, they are its field names
+// among thousands of others. They are only used for suggestions, so read errors are ignored.
+func extractJSONTagNames(program string) []string {
 	f, err := os.Open(program)
 	if err != nil {
 		return nil

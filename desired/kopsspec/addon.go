@@ -11,7 +11,7 @@ import (
 // because SOPS encrypts comments too.
 const IgnoreRemedy = "list the file in .quorateignore"
 
-// These never quote the document: it may hold keys.
+// These messages never quote the document, because it may contain secrets.
 const (
 	encryptedMessage     = "the document is encrypted with SOPS, which Quorate does not decrypt; to exclude it, " + IgnoreRemedy
 	configurationMessage = "the document is a configuration file, not an API object, so it cannot be installed as an addon; to exclude it, " + IgnoreRemedy
@@ -21,7 +21,7 @@ const (
 // sopsValue matches what SOPS writes in place of a value. Every document that it has encrypted has at least one: the MAC.
 var sopsValue = regexp.MustCompile(`ENC\[AES256_GCM,data:[^,\s]*,iv:`)
 
-// FindEncryptedLine returns the first line of a text that has a value encrypted by SOPS.
+// FindEncryptedLine returns the number, counted from 1, of the first line that has a value encrypted by SOPS.
 func FindEncryptedLine(data []byte) (line int, found bool) {
 	match := sopsValue.FindIndex(data)
 	if match == nil {
@@ -30,47 +30,52 @@ func FindEncryptedLine(data []byte) (line int, found bool) {
 	return bytes.Count(data[:match[0]], []byte("\n")) + 1, true
 }
 
-// refuseEncrypted reports the first encrypted value of a document. A template may have copied it there without the key "sops".
-func (d *decoder) refuseEncrypted(v *value) bool {
+// reportEncryptedValue adds an error for the first SOPS-encrypted value in v, and reports whether it found one. It checks the
+// values, because a template may have copied one without the top-level key "sops".
+func (d *decoder) reportEncryptedValue(v *value) bool {
 	if sopsValue.MatchString(v.text) {
-		d.problem(v, "", encryptedMessage)
+		d.errorf(v, "", encryptedMessage)
 		return true
 	}
-	return slices.ContainsFunc(v.items, d.refuseEncrypted) ||
-		slices.ContainsFunc(v.fields, func(f field) bool { return d.refuseEncrypted(f.value) })
+	return slices.ContainsFunc(v.items, d.reportEncryptedValue) ||
+		slices.ContainsFunc(v.fields, func(f field) bool { return d.reportEncryptedValue(f.value) })
 }
 
-// checkAddon refuses what no API server stores. kops would copy it to the state store, and fail to apply it.
+// checkAddon reports whether a document can be installed as an addon, and adds errors if not. kops would copy any document to
+// the state store, and then fail to apply one that is not an API object.
 func (d *decoder) checkAddon(v *value) bool {
 	if isSchedulerConfiguration(v) {
 		return true
 	}
-	before := len(d.found)
+	before := len(d.problems)
 	d.checkAPIObject(v)
-	return len(d.found) == before
+	return len(d.problems) == before
 }
 
+// checkAPIObject adds an error if v is a configuration file or has no name. For a List, it checks each item.
 func (d *decoder) checkAPIObject(v *value) {
 	hasName := v.lookup("metadata", "name").text != ""
 	switch {
 	case isConfigurationFile(v):
-		d.problem(v, "", configurationMessage)
+		d.errorf(v, "", configurationMessage)
 	case hasName:
 	case strings.HasSuffix(v.lookup("kind").text, "List") && v.get("items") != nil:
 		for _, item := range v.get("items").items {
 			d.checkAPIObject(item)
 		}
 	default:
-		d.problem(v, "", unnamedMessage)
+		d.errorf(v, "", unnamedMessage)
 	}
 }
 
-// isSchedulerConfiguration finds the one configuration file that kops writes to the nodes instead of applying it.
+// isSchedulerConfiguration reports whether v is a KubeSchedulerConfiguration. That is the only configuration file that kops
+// accepts: it writes the file to the nodes instead of applying it.
 func isSchedulerConfiguration(v *value) bool {
-	return readGroup(v) == "kubescheduler.config.k8s.io" && v.lookup("kind").text == "KubeSchedulerConfiguration"
+	return readAPIGroup(v) == "kubescheduler.config.k8s.io" && v.lookup("kind").text == "KubeSchedulerConfiguration"
 }
 
-// configurationGroups and their subdomains only have file formats. Those of other tools are found by their missing name.
+// configurationGroups are the API groups that, like their subdomains, only define file formats. Configuration files of other
+// tools are detected by their missing metadata.name.
 var configurationGroups = []string{
 	"abac.authorization.kubernetes.io",
 	"admission.k8s.io",
@@ -89,11 +94,11 @@ func isConfigurationFile(v *value) bool {
 	if v.lookup("apiVersion").text == "v1" {
 		return slices.Contains(coreConfigurationKinds, v.lookup("kind").text)
 	}
-	group := readGroup(v)
+	group := readAPIGroup(v)
 	return slices.ContainsFunc(configurationGroups, func(known string) bool { return group == known || strings.HasSuffix(group, "."+known) })
 }
 
-func readGroup(v *value) string {
+func readAPIGroup(v *value) string {
 	group, _, _ := strings.Cut(v.lookup("apiVersion").text, "/")
 	return group
 }

@@ -8,74 +8,75 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// checker compares one document with its schema. What fits is returned as plain Go values, ready to be
-// decoded into structs; what does not fit becomes a problem and is left out.
+// A checker validates one document against a schema. Its methods return valid values as plain Go values, ready to be decoded
+// into structs. They record a problem for each invalid value, and omit it from the result.
 type checker struct {
 	Source
-	strict bool // the document is Quorate's own, and not kops's
-	found  []Problem
+	strict   bool // for Quorate's own files, where every unknown field is an error
+	problems []Problem
 }
 
 func newChecker(file string) checker {
-	return checker{Source: Source{file: file, start: Position{file, 1, 1}, at: map[string]Position{}, scalars: map[string]*value{}, booleans: map[string]bool{}}}
+	return checker{Source: Source{file: file, start: Position{file, 1, 1}, positions: map[string]Position{}, scalars: map[string]*value{}, booleans: map[string]bool{}}}
 }
 
-func (c *checker) problem(v *value, path, format string, args ...any) {
+func (c *checker) errorf(v *value, path, format string, args ...any) {
 	c.report(Error, v, path, fmt.Sprintf(format, args...))
 }
 
 func (c *checker) report(s Severity, v *value, path, message string) {
-	c.found = append(c.found, Problem{File: c.file, Line: v.line, Column: v.column, Path: path, Severity: s, Message: message, Syntax: s == Error})
+	c.problems = append(c.problems, Problem{File: c.file, Line: v.line, Column: v.column, Path: path, Severity: s, Message: message, Syntax: s == Error})
 }
 
-// check returns nil for null and for a value of the wrong type: kops reads null as "not written".
-func (c *checker) check(v *value, s *schema, path string) any {
+// checkValue validates v against s, records its position, and returns it as a plain Go value. It returns nil for a value of the
+// wrong type, and for null, which kops treats as not set.
+func (c *checker) checkValue(v *value, s *schema, path string) any {
 	if v.isNull() {
 		return nil
 	}
-	if v.kind == yaml.ScalarNode || c.at[path].Line == 0 {
-		c.at[path] = Position{c.file, v.line, v.column}
+	if v.kind == yaml.ScalarNode || c.positions[path].Line == 0 {
+		c.positions[path] = Position{c.file, v.line, v.column}
 	}
 	if v.kind == yaml.ScalarNode {
 		c.scalars[path] = v
 	}
 	switch {
-	case s.list != nil:
+	case s.listItem != nil:
 		return c.checkList(v, s, path)
-	case s.each != nil:
+	case s.mapValue != nil:
 		return c.checkMap(v, s, path)
 	case s.fields != nil:
 		return c.checkObject(v, s, path)
 	case s.scalar == TypeAny:
 		return plainValue(v)
 	case s.scalar == typeUntyped:
-		return c.untyped(v, path)
+		return c.checkUntyped(v, path)
 	}
 	return c.checkScalar(v, s, path)
 }
 
 func (c *checker) checkList(v *value, s *schema, path string) any {
 	if v.kind != yaml.SequenceNode {
-		c.problem(v, path, "expected a list, found %s; start each item with a dash", v.describe())
+		c.errorf(v, path, "expected a list, found %s; start each item with a dash", v.describe())
 		return nil
 	}
 	list := make([]any, len(v.items))
 	for i, item := range v.items {
-		list[i] = c.check(item, s.list, fmt.Sprintf("%s[%d]", path, i))
+		list[i] = c.checkValue(item, s.listItem, fmt.Sprintf("%s[%d]", path, i))
 	}
 	return list
 }
 
 func (c *checker) checkMap(v *value, s *schema, path string) any {
 	if v.kind != yaml.MappingNode {
-		c.problem(v, path, "expected a mapping of names to values, found %s", v.describe())
+		c.errorf(v, path, "expected a mapping of names to values, found %s", v.describe())
 		return nil
 	}
 	entries := map[string]any{}
 	for _, f := range v.fields {
 		at := Join(path, f.key)
-		c.at[at] = Position{c.file, f.line, f.column}
-		if got := c.check(f.value, s.each, at); got != nil {
+		c.positions[at] = Position{c.file, f.line, f.column}
+		if got := c.checkValue(f.value, s.mapValue, at); got != nil {
 			entries[f.key] = got
 		}
 	}
@@ -84,7 +85,7 @@ func (c *checker) checkMap(v *value, s *schema, path string) any {
 
 func (c *checker) checkObject(v *value, s *schema, path string) any {
 	if v.kind != yaml.MappingNode {
-		c.problem(v, path, "expected a mapping of fields, found %s", v.describe())
+		c.errorf(v, path, "expected a mapping of fields, found %s", v.describe())
 		return nil
 	}
 	object := map[string]any{}
@@ -92,48 +93,50 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 		at := Join(path, f.key)
 		known, ok := s.fields[f.key]
 		if !ok && s.open {
-			known = untypedSchema.each
+			known = untypedSchema.mapValue
 		} else if !ok {
-			c.unknown(f, s, at)
+			c.reportUnknownField(f, s, at)
 			continue
 		}
 		if !f.value.isNull() {
 			// A list or mapping starts on the line after its key; the key is what authors search for.
-			c.at[at] = Position{c.file, f.line, f.column}
+			c.positions[at] = Position{c.file, f.line, f.column}
 		}
-		if got := c.check(f.value, known, at); got != nil {
+		if got := c.checkValue(f.value, known, at); got != nil {
 			object[f.key] = got
 		}
 	}
 	return object
 }
 
-// mostSuggestions bounds the search for what was meant, in a document that is not a kops manifest at all.
-const mostSuggestions = 1000
+// maxSuggestions is the number of problems after which no more field names are suggested. It bounds the work on a document that
+// is not a kops manifest at all.
+const maxSuggestions = 1000
 
-// unknown reports a field that kops would drop silently: what may be a slip of the pen is an error.
-func (c *checker) unknown(f field, s *schema, path string) {
+// reportUnknownField records a field that the schema lacks, and that kops would drop silently. It is an error if the name
+// resembles a known field, or in strict mode. Otherwise it is a warning.
+func (c *checker) reportUnknownField(f field, s *schema, path string) {
 	at := &value{line: f.line, column: f.column}
-	// Manifests from older versions of kops are full of these, and kops makes the same cluster without them.
+	// Manifests from older kops versions have many obsolete fields, which have no effect on the cluster.
 	severity := Warning
-	whose := "kops v1alpha2"
+	format := "kops v1alpha2"
 	remedy := "kops would ignore it, so remove it"
 	if c.strict {
 		severity = Error
-		whose = "Quorate"
+		format = "Quorate"
 		remedy = "remove it"
 	}
-	if len(c.found) < mostSuggestions {
+	if len(c.problems) < maxSuggestions {
 		if name, ok := Nearest(f.key, maps.Keys(s.fields)); ok {
 			severity = Error
 			remedy = fmt.Sprintf("did you mean %q?", name)
 		}
 	}
-	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", whose, abridge(f.key), remedy))
-	c.found[len(c.found)-1].UnknownField = true
+	c.report(severity, at, path, fmt.Sprintf("%s has no field %q here; %s", format, truncate(f.key), remedy))
+	c.problems[len(c.problems)-1].UnknownField = true
 }
 
-// describe names a value in a sentence about what was found.
+// describe returns a phrase for error messages, such as "a list" or "the number 3".
 func (v *value) describe() string {
 	switch v.kind {
 	case yaml.MappingNode:
@@ -143,27 +146,27 @@ func (v *value) describe() string {
 	}
 	switch v.tag {
 	case "!!bool":
-		return "the boolean " + abridge(v.text)
+		return "the boolean " + truncate(v.text)
 	case "!!int", "!!float":
-		return "the number " + abridge(v.text)
+		return "the number " + truncate(v.text)
 	}
-	return fmt.Sprintf("the text %q", abridge(v.text))
+	return fmt.Sprintf("the text %q", truncate(v.text))
 }
 
-// abridge keeps a hostile value from filling the report.
-func abridge(s string) string {
-	const most = 60
-	if runes := []rune(s); len(runes) > most {
-		return string(runes[:most]) + "…"
+// truncate shortens a string to 60 characters, so that a hostile value cannot fill the report.
+func truncate(s string) string {
+	const maxRunes = 60
+	if runes := []rune(s); len(runes) > maxRunes {
+		return string(runes[:maxRunes]) + "…"
 	}
 	return s
 }
 
 var plainKey = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
-// Join appends a key to a path; a key with dots or slashes is bracketed, so that the path stays readable.
+// Join appends a key to a YAML path. A key with special characters, such as dots or slashes, is written as ["key"].
 func Join(path, key string) string {
-	key = abridge(key)
+	key = truncate(key)
 	switch {
 	case !plainKey.MatchString(key):
 		return fmt.Sprintf("%s[%q]", path, key)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Metadata is what is read of a document's metadata.
+// Metadata is the part of a document's metadata that Quorate reads.
 type Metadata struct {
 	Name        string            `json:"name"`
 	Labels      map[string]string `json:"labels"`
@@ -17,22 +17,21 @@ type Cluster struct {
 	Metadata Metadata    `json:"metadata"`
 	Spec     ClusterSpec `json:"spec"`
 
-	// Raw is the whole checked spec, which kops is asked about.
+	// Raw is the complete spec, without invalid values. It is the input for kops.
 	Raw    map[string]any `json:"-"`
 	Source Source         `json:"-"`
 }
 
-// Name is the DNS name of the cluster.
+// Name returns the DNS name of the cluster.
 func (c Cluster) Name() string { return c.Metadata.Name }
 
-// Plugins are the network plugins that were chosen, by the names of their fields: one in a valid manifest.
+// Plugins returns the keys of spec.networking, sorted. They name the network plugins; a valid manifest has one.
 func (c Cluster) Plugins() []string {
 	chosen, _ := c.Raw["networking"].(map[string]any)
 	return slices.Sorted(maps.Keys(chosen))
 }
 
-// ClusterSpec is the part of spec that is read here, as it is written: what kops assumes where a manifest says nothing is
-// kops's business.
+// ClusterSpec has the fields of a Cluster's spec that Quorate reads. kops's defaults are not applied.
 type ClusterSpec struct {
 	API struct {
 		DNS          *struct{}        `json:"dns"`
@@ -79,8 +78,8 @@ type ClusterSpec struct {
 
 // APILoadBalancer is the load balancer in front of the API servers.
 type APILoadBalancer struct {
-	Class          string `json:"class"`          // Network, or Classic for what older versions of kops made
-	SSLCertificate string `json:"sslCertificate"` // its ARN
+	Class          string `json:"class"`          // Network, or Classic in older clusters
+	SSLCertificate string `json:"sslCertificate"` // an ARN
 	Subnets        []struct {
 		Name string `json:"name"`
 	} `json:"subnets"`
@@ -109,7 +108,7 @@ type EtcdMember struct {
 	VolumeThroughput int    `json:"volumeThroughput"`
 }
 
-// IAM widens or bounds the roles of the instances, and gives some to service accounts.
+// IAM has the permissions boundary of the cluster's roles, and the AWS permissions of service accounts.
 type IAM struct {
 	PermissionsBoundary               string `json:"permissionsBoundary"`
 	ServiceAccountExternalPermissions []struct {
@@ -141,5 +140,5 @@ type SSHCredential struct {
 	Source Source `json:"-"`
 }
 
-// Cluster is the name of the cluster the credential says it belongs to.
+// Cluster returns the cluster name in the credential's [ClusterLabel].
 func (s SSHCredential) Cluster() string { return s.Metadata.Labels[ClusterLabel] }

@@ -19,7 +19,7 @@ type Documents struct {
 	Objects []Object
 }
 
-// Object is an object of Kubernetes that the manifests bring along.
+// Object is a Kubernetes object among the manifests, which kops installs as an addon.
 type Object struct {
 	Kind, Namespace, Name string
 	// Raw is the whole document.
@@ -27,193 +27,203 @@ type Object struct {
 	Source Source
 }
 
-// Decode reads the kops documents of a file. It returns every problem it can find, in the order of [SortProblems],
-// and the documents as far as they could be read: a value that is wrong is as if it were not written.
-// Only the fields that Quorate reads are checked; [Schema.Check] knows the others.
-// The cost is bounded by the limits of this package whatever the data.
+// Decode parses the documents of a file. It returns every problem that it can find, in the order of [SortProblems], and the
+// documents as far as they could be read. An invalid value is treated as not set.
+//
+// Decode checks only the fields that Quorate reads; [Schema.Check] checks the others. Whatever the input, its cost is bounded
+// by [MaxBytes] and the other limits of this package.
 func Decode(file string, data []byte) (Documents, []Problem) {
 	d := decoder{file: file}
-	if p, bad := textProblem(file, data); bad {
+	if p, bad := checkSizeAndEncoding(file, data); bad {
 		return Documents{}, []Problem{p}
 	}
-	for c := range chunks(data) {
-		if !d.chunk(c) {
+	for c := range splitDocuments(data) {
+		if !d.decodeChunk(c) {
 			break
 		}
 	}
-	SortProblems(d.found)
-	if p, is := explainTemplate(data, d.found); is {
+	SortProblems(d.problems)
+	if p, is := explainTemplate(data, d.problems); is {
 		return Documents{}, []Problem{p}
 	}
-	return d.docs, d.found
+	return d.docs, d.problems
 }
 
+// A decoder collects the documents and problems of one file.
 type decoder struct {
-	file  string
-	count int
-	docs  Documents
-	found []Problem
+	file          string
+	documentCount int
+	docs          Documents
+	problems      []Problem
 }
 
-// chunk reports false once the file has too many documents to go on.
-func (d *decoder) chunk(c chunk) bool {
-	for node, err := range nodes(c.text) { // one, unless it uses the "..." marker
+// decodeChunk parses a chunk and decodes its documents. It returns false if the file has too many documents to continue.
+func (d *decoder) decodeChunk(c chunk) bool {
+	for node, err := range parseDocuments(c.text) { // a chunk has one document, unless it uses the "..." marker
 		if err != nil {
-			d.found = append(d.found, syntaxProblem(d.file, c.before, err))
+			d.problems = append(d.problems, syntaxProblem(d.file, c.lineOffset, err))
 			return true
 		}
-		e := expander{file: d.file, before: c.before, most: MaxValues}
+		e := expander{file: d.file, lineOffset: c.lineOffset, maxValues: MaxValues}
 		v := e.expand(node, 0)
-		d.found = append(d.found, e.found...)
-		if e.full || v.isNull() {
+		d.problems = append(d.problems, e.problems...)
+		if e.limitExceeded || v.isNull() {
 			continue
 		}
-		if d.count++; d.count > MaxDocuments {
-			d.problem(v, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
+		d.documentCount++
+		if d.documentCount > MaxDocuments {
+			d.errorf(v, "", "the file has more than %d documents; split it by cluster", MaxDocuments)
 			return false
 		}
-		d.document(v)
+		d.decodeDocument(v)
 	}
 	return true
 }
 
-func (d *decoder) problem(v *value, path, format string, args ...any) {
-	d.found = append(d.found, Problem{
+func (d *decoder) errorf(v *value, path, format string, args ...any) {
+	d.problems = append(d.problems, Problem{
 		File: d.file, Line: v.line, Column: v.column, Path: path,
 		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
 	})
 }
 
-func (d *decoder) document(v *value) {
-	if d.refuseEncrypted(v) {
+// decodeDocument validates one document and adds it to d.docs, as a kops document or as an addon.
+func (d *decoder) decodeDocument(v *value) {
+	if d.reportEncryptedValue(v) {
 		return
 	}
-	kind, ok := d.kind(v)
+	kind, ok := d.readKind(v)
 	if !ok {
 		return
 	}
 	start := Position{d.file, v.line, v.column}
-	if !isKops(v.get("apiVersion").text) {
+	if !isKopsAPIVersion(v.get("apiVersion").text) {
 		d.docs.Objects = append(d.docs.Objects, Object{
 			kind, v.lookup("metadata", "namespace").text, v.lookup("metadata", "name").text, plainValue(v), Source{file: d.file, start: start},
 		})
 		return
 	}
-	if d.findPlaceholder(v) {
+	if d.reportPlaceholder(v) {
 		return
 	}
 	c := newChecker(d.file)
 	c.start = start
 	c.kind = kind
 	c.root = v
-	tree, _ := c.check(v, kinds()[kind], "").(map[string]any)
-	d.found = append(d.found, c.found...)
-	d.keep(kind, tree, c.Source)
+	tree, _ := c.checkValue(v, kindSchemas()[kind], "").(map[string]any)
+	d.problems = append(d.problems, c.problems...)
+	d.addKopsDocument(kind, tree, c.Source)
 }
 
-// kind finds out which schema a document claims to follow.
-func (d *decoder) kind(v *value) (string, bool) {
+// readKind returns the kind of a document. It adds an error and returns false if the document is neither a supported kops
+// document nor a valid addon.
+func (d *decoder) readKind(v *value) (string, bool) {
 	if v.kind != yaml.MappingNode {
-		d.problem(v, "", "a document must be a mapping that starts with apiVersion and kind, found %s", v.describe())
+		d.errorf(v, "", "a document must be a mapping that starts with apiVersion and kind, found %s", v.describe())
 		return "", false
 	}
 	version := v.get("apiVersion")
 	kind := v.get("kind")
 	if version == nil || kind == nil {
-		d.problem(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
+		d.errorf(v, "", "the document has no apiVersion or no kind; a cluster starts with apiVersion: kops.k8s.io/v1alpha2 and kind: Cluster; "+
 			"if the file is not a manifest, list it in .quorateignore")
 		return "", false
 	}
-	if !isKops(version.text) {
-		return kind.text, d.checkObject(v, version, kind) && d.checkAddon(v)
+	if !isKopsAPIVersion(version.text) {
+		return kind.text, d.checkForeignDocument(v, version, kind) && d.checkAddon(v)
 	}
 	return kind.text, d.checkVersion(version) && d.checkKind(kind)
 }
 
-// isKops tells whether a version is one of kops's own documents.
-func isKops(version string) bool {
+// isKopsAPIVersion reports whether an apiVersion is in kops's API group.
+func isKopsAPIVersion(version string) bool {
 	group, _, _ := strings.Cut(version, "/")
 	return group == "kops.k8s.io" || group == "kops"
 }
 
-// checkObject refuses what no API server could read, what is meant for Quorate itself, and what is meant for kops: an
-// instance group that passed for an addon would be deleted.
-func (d *decoder) checkObject(v, version, kind *value) bool {
+// checkForeignDocument reports whether a document outside kops's API group may be treated as an addon, and adds an error if
+// not. It rejects documents without a clear type, Quorate's own files, and kops documents that are misspelt or inside a List.
+// If an instance group were mistaken for an addon, Quorate would delete the group.
+func (d *decoder) checkForeignDocument(v, version, kind *value) bool {
 	for _, f := range v.fields {
 		// Some JSON decoders ignore case, and would see another type than the one that was checked.
-		if f.value != version && f.value != kind && (strings.EqualFold(f.key, "apiVersion") || strings.EqualFold(f.key, "kind")) {
-			d.problem(f.value, Join("", f.key), "%q differs from apiVersion or kind only in case; remove it", f.key)
+		isTypeKey := strings.EqualFold(f.key, "apiVersion") || strings.EqualFold(f.key, "kind")
+		if isTypeKey && f.value != version && f.value != kind {
+			d.errorf(f.value, Join("", f.key), "%q differs from apiVersion or kind only in case; remove it", f.key)
 			return false
 		}
 	}
 	switch group, _, _ := strings.Cut(version.text, "/"); {
 	case version.text == "" || kind.text == "":
-		d.problem(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
+		d.errorf(version, "apiVersion", "the document has an empty apiVersion or kind; write both, such as v1 and ConfigMap")
 	case group == "quorate.dev":
-		d.problem(version, "apiVersion", "%q is not read here; rules belong in quorate.yaml at the root of the repository", abridge(version.text))
+		d.errorf(version, "apiVersion", "%q is not read here; rules belong in quorate.yaml at the root of the repository", truncate(version.text))
 	case resemblesKops(v):
-		d.problem(version, "apiVersion", "%q is not the version of a kops document; write kops.k8s.io/v1alpha2", abridge(version.text))
+		d.errorf(version, "apiVersion", "%q is not the version of a kops document; write kops.k8s.io/v1alpha2", truncate(version.text))
 	case slices.ContainsFunc(v.lookup("items").items, resemblesKops):
-		d.problem(kind, "kind", "kops documents in a list are not read; write each as a document of its own, separated by ---")
+		d.errorf(kind, "kind", "kops documents in a list are not read; write each as a document of its own, separated by ---")
 	default:
 		return true
 	}
 	return false
 }
 
+// checkVersion reports whether v is the supported kops apiVersion, and adds an error if not.
 func (d *decoder) checkVersion(v *value) bool {
 	if v.text == "kops.k8s.io/v1alpha2" || v.text == "kops/v1alpha2" {
 		return true
 	}
-	d.problem(v, "apiVersion", "version %q is not read; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints", abridge(v.text))
+	d.errorf(v, "apiVersion", "version %q is not read; write the document as kops.k8s.io/v1alpha2, the form that `kops get -o yaml` prints", truncate(v.text))
 	return false
 }
 
+// checkKind reports whether v is a supported kops kind, and adds an error if not.
 func (d *decoder) checkKind(v *value) bool {
-	names := kinds()
+	names := kindSchemas()
 	if _, ok := names[v.text]; ok {
 		return true
 	}
 	known := strings.Join(slices.Sorted(maps.Keys(names)), ", ")
 	if name, ok := Nearest(v.text, maps.Keys(names)); ok {
-		d.problem(v, "kind", "unknown kind %q; did you mean %q?", abridge(v.text), name)
+		d.errorf(v, "kind", "unknown kind %q; did you mean %q?", truncate(v.text), name)
 	} else {
-		d.problem(v, "kind", "unknown kind %q; cluster files hold the kinds %s", abridge(v.text), known)
+		d.errorf(v, "kind", "unknown kind %q; cluster files hold the kinds %s", truncate(v.text), known)
 	}
 	return false
 }
 
-// keep decodes a checked document into its struct.
-func (d *decoder) keep(kind string, tree map[string]any, source Source) {
+// addKopsDocument decodes a validated document into the struct for its kind, and adds it to d.docs.
+func (d *decoder) addKopsDocument(kind string, tree map[string]any, source Source) {
 	raw, _ := tree["spec"].(map[string]any)
-	tree, _ = ownFields(tree, kinds()[kind]).(map[string]any)
+	tree, _ = dropUnknownFields(tree, kindSchemas()[kind]).(map[string]any)
 	var err error
 	switch kind {
 	case "Cluster":
 		doc := Cluster{Raw: raw, Source: source}
-		err = convert(tree, &doc)
+		err = decodeViaJSON(tree, &doc)
 		d.docs.Clusters = append(d.docs.Clusters, doc)
 	case "InstanceGroup":
 		doc := InstanceGroup{Raw: raw, Source: source}
-		err = convert(tree, &doc)
+		err = decodeViaJSON(tree, &doc)
 		d.docs.InstanceGroups = append(d.docs.InstanceGroups, doc)
 	case "SSHCredential":
 		doc := SSHCredential{Source: source}
-		err = convert(tree, &doc)
+		err = decodeViaJSON(tree, &doc)
 		d.docs.SSHCredentials = append(d.docs.SSHCredentials, doc)
 	}
 	if err != nil {
-		d.found = append(d.found, source.Problem(Error, "", fmt.Sprintf("the document cannot be read: %v", err)))
+		d.problems = append(d.problems, source.Problem(Error, "", fmt.Sprintf("the document cannot be read: %v", err)))
 	}
 }
 
-// ownFields drops the fields that the structs do not have: their decoder ignores case, and kops's does not.
-func ownFields(v any, s *schema) any {
+// dropUnknownFields returns v without the fields that s lacks. encoding/json matches field names regardless of case, so it
+// would otherwise accept a field that kops ignores.
+func dropUnknownFields(v any, s *schema) any {
 	switch v := v.(type) {
 	case []any:
 		items := make([]any, len(v))
 		for i, item := range v {
-			items[i] = ownFields(item, s.list)
+			items[i] = dropUnknownFields(item, s.listItem)
 		}
 		return items
 	case map[string]any:
@@ -223,7 +233,7 @@ func ownFields(v any, s *schema) any {
 		object := map[string]any{}
 		for key, value := range v {
 			if known := s.fields[key]; known != nil {
-				object[key] = ownFields(value, known)
+				object[key] = dropUnknownFields(value, known)
 			}
 		}
 		return object
@@ -231,9 +241,8 @@ func ownFields(v any, s *schema) any {
 	return v
 }
 
-// convert goes through JSON, whose decoder matches names and types; the check before it has made sure
-// that they do match.
-func convert(tree map[string]any, into any) error {
+// decodeViaJSON fills a struct from a tree of plain values. The checker has already verified their names and types.
+func decodeViaJSON(tree map[string]any, into any) error {
 	data, err := json.Marshal(tree)
 	if err != nil {
 		return err

@@ -1,9 +1,8 @@
-// Package kopsspec answers one question: what does this file say, in the kops v1alpha2 format, and what is wrong with
-// it?
+// Package kopsspec decodes kops v1alpha2 manifests and reports their problems with file positions.
 //
-// Start with [Decode]. It is stricter than kops on purpose: kops ignores a field that it does not know, and then the
-// cluster differs from what its author reviewed. The structs have the fields that Quorate itself reads; a [Schema] has
-// those that one version of kops knows. The package knows nothing of AWS.
+// Start with [Decode]. It is deliberately stricter than kops. kops ignores unknown fields, so the cluster could differ from
+// what its author reviewed. The structs have only the fields that Quorate reads; a [Schema] has the fields that one version of
+// kops knows. The package knows nothing about AWS.
 //
 // [Strict] reads Quorate's own YAML files with the same decoder.
 package kopsspec

@@ -14,38 +14,38 @@ import (
 
 // chunk is the text of one YAML document and the number of lines before it.
 type chunk struct {
-	text   []byte
-	before int
+	text       []byte
+	lineOffset int
 }
 
-// chunks cuts a stream at its document markers. Cutting before parsing keeps a syntax error inside
-// its document: the problems of the others are still found.
-func chunks(data []byte) iter.Seq[chunk] {
+// splitDocuments splits a YAML stream at its "---" markers. Splitting before parsing confines a syntax error to its own
+// document, so the problems of the other documents are still found.
+func splitDocuments(data []byte) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
 		current := chunk{}
-		before := 0
+		linesRead := 0
 		for line := range bytes.Lines(data) {
-			if isMarker(line) && before > 0 {
+			if isDocumentMarker(line) && linesRead > 0 {
 				if !yield(current) {
 					return
 				}
-				current = chunk{before: before}
+				current = chunk{lineOffset: linesRead}
 			}
 			current.text = append(current.text, line...)
-			before++
+			linesRead++
 		}
 		yield(current)
 	}
 }
 
-// isMarker follows the YAML rule: three dashes at the start of a line, then white space or the end.
-func isMarker(line []byte) bool {
+// isDocumentMarker reports whether a line starts a YAML document: three dashes, then white space or the end of the line.
+func isDocumentMarker(line []byte) bool {
 	rest, ok := bytes.CutPrefix(line, []byte("---"))
 	return ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0)
 }
 
-// nodes reads the documents of a text, up to the first that is no YAML.
-func nodes(text []byte) iter.Seq2[*yaml.Node, error] {
+// parseDocuments yields the YAML documents of a text. It stops after the first error.
+func parseDocuments(text []byte) iter.Seq2[*yaml.Node, error] {
 	return func(yield func(*yaml.Node, error) bool) {
 		loader, err := yaml.NewLoader(bytes.NewReader(text),
 			yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(MaxDepth))))
@@ -63,25 +63,26 @@ func nodes(text []byte) iter.Seq2[*yaml.Node, error] {
 	}
 }
 
-// syntaxProblem turns the parser's refusal into a problem at the place it points to.
-func syntaxProblem(file string, before int, err error) Problem {
-	p := Problem{File: file, Line: before + 1, Column: 1, Severity: Error, Syntax: true}
-	load, ok := errors.AsType[*yaml.LoadError](err)
+// syntaxProblem converts an error of the YAML parser to a problem. lineOffset is the number of lines in the file before the
+// parsed text.
+func syntaxProblem(file string, lineOffset int, err error) Problem {
+	p := Problem{File: file, Line: lineOffset + 1, Column: 1, Severity: Error, Syntax: true}
+	loadErr, ok := errors.AsType[*yaml.LoadError](err)
 	if !ok {
 		p.Message = fmt.Sprintf("this is not valid YAML: %v", err)
 		return p
 	}
-	p.Line = before + max(load.Mark.Line, 1)
-	p.Column = max(load.Mark.Column, 1)
-	p.Message = "this is not valid YAML: " + load.Message
-	if load.ContextMsg != "" {
-		p.Message += " (" + load.ContextMsg + ")"
+	p.Line = lineOffset + max(loadErr.Mark.Line, 1)
+	p.Column = max(loadErr.Mark.Column, 1)
+	p.Message = "this is not valid YAML: " + loadErr.Message
+	if loadErr.ContextMsg != "" {
+		p.Message += " (" + loadErr.ContextMsg + ")"
 	}
 	return p
 }
 
-// textProblem finds what makes a file unreadable before any YAML is checked.
-func textProblem(file string, data []byte) (Problem, bool) {
+// checkSizeAndEncoding returns a problem and true if a file is larger than [MaxBytes] or is not UTF-8.
+func checkSizeAndEncoding(file string, data []byte) (Problem, bool) {
 	p := Problem{File: file, Line: 1, Column: 1, Severity: Error, Syntax: true}
 	if len(data) > MaxBytes {
 		p.Message = fmt.Sprintf("the file has %d bytes and may have at most %d; split it by cluster", len(data), MaxBytes)

@@ -11,7 +11,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// A Field is a place in kops's documents: a kind, and the keys that lead there, as in Cluster spec subnets [] zone.
+// A Field is the path of a field in kops's schema: a kind, then the keys that lead to the field, as in Cluster spec subnets []
+// zone.
 type Field []string
 
 // The steps of a [Field] that stand for each item of a list, and for each value of a map with free keys.
@@ -20,18 +21,18 @@ const (
 	EachValue = "{}"
 )
 
-// String is the field's key in [Fields].
+// String returns the field's key in [Fields].
 func (f Field) String() string { return strings.Join(f, " ") }
 
-// Child is the field of that name in an object.
+// Child returns the field with the given key inside f. A long key is truncated, and one with special characters is quoted.
 func (f Field) Child(key string) Field {
-	if key = abridge(key); !plainKey.MatchString(key) {
+	if key = truncate(key); !plainKey.MatchString(key) {
 		key = strconv.Quote(key)
 	}
-	return f.step(key)
+	return f.withStep(key)
 }
 
-// Key is the last key as the document spells it.
+// Key returns the last key of the field, without the quotes that [Field.Child] may have added.
 func (f Field) Key() string {
 	if key, err := strconv.Unquote(f[len(f)-1]); err == nil {
 		return key
@@ -39,26 +40,27 @@ func (f Field) Key() string {
 	return f[len(f)-1]
 }
 
-func (f Field) step(step string) Field { return append(slices.Clip(f), step) }
+func (f Field) withStep(step string) Field { return append(slices.Clip(f), step) }
 
-// Fields are the types that one version of kops gives to fields, as far as it was asked. A type is one of the constants below, or
-// string, bool, duration, quantity, intOrString, float64 or the name of an integer type of Go.
+// Fields maps [Field.String] to the field's type in one version of kops, for the fields that were probed so far. A type is one
+// of the constants below, or string, bool, duration, quantity, intOrString, float64 or the name of a Go integer type.
 type Fields map[string]string
 
-// The types of [Fields] that are no scalars.
+// The non-scalar types in [Fields].
 const (
 	TypeObject = "object"
 	TypeList   = "list"
 	TypeMap    = "map"
-	// TypeAny is not checked here.
+	// TypeAny accepts every value.
 	TypeAny = "any"
-	// TypeNone is that of a field that kops does not have. It becomes TypeUnknown once the fields with similar names are known.
+	// TypeNone marks a field that kops does not have. It becomes TypeUnknown once the fields with similar names have been
+	// probed, for suggestions.
 	TypeNone    = "none"
 	TypeUnknown = "unknown"
 )
 
-// Missing yields the fields of the documents that have no type yet, or [TypeNone], each once and parents first. Below such a
-// field it guesses from the document, so that kops is usually asked only once.
+// Missing yields the fields of the documents that have no type yet, or have [TypeNone]. It yields each field once, parents
+// first. Below a field without a type it guesses the structure from the document, so that one run of kops is usually enough.
 func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 	return func(yield func(Field) bool) {
 		var queue []fieldValue
@@ -67,34 +69,38 @@ func (f Fields) Missing(documents []Source) iter.Seq[Field] {
 				queue = append(queue, fieldValue{Field{d.kind}, d.root})
 			}
 		}
-		for seen := map[string]bool{}; len(queue) > 0; queue = queue[1:] {
-			at := queue[0]
-			typ := f.typeOf(at.field)
-			key := at.field.String()
-			if (typ == "" || typ == TypeNone) && !seen[key] && !yield(at.field) {
+		seen := map[string]bool{}
+		for ; len(queue) > 0; queue = queue[1:] {
+			current := queue[0]
+			typ := f.typeOf(current.field)
+			key := current.field.String()
+			isMissing := typ == "" || typ == TypeNone
+			if isMissing && !seen[key] && !yield(current.field) {
 				return
 			}
-			seen[key], queue = true, append(queue, at.children(typ)...)
+			seen[key] = true
+			queue = append(queue, current.children(typ)...)
 		}
 	}
 }
 
+// A fieldValue is a value in a document, and the field that it sets.
 type fieldValue struct {
 	field Field
 	value *value
 }
 
-// children are the values inside one of that type, which may be unknown.
+// children returns the items or entries of v, given its type. If typ is empty, it treats a YAML mapping as an object.
 func (v fieldValue) children(typ string) (children []fieldValue) {
 	if typ == "" || typ == TypeList {
 		for _, item := range v.value.items {
-			children = append(children, fieldValue{v.field.step(EachItem), item})
+			children = append(children, fieldValue{v.field.withStep(EachItem), item})
 		}
 	}
 	for _, child := range v.value.fields {
 		switch typ {
 		case TypeMap:
-			children = append(children, fieldValue{v.field.step(EachValue), child.value})
+			children = append(children, fieldValue{v.field.withStep(EachValue), child.value})
 		case "", TypeObject:
 			children = append(children, fieldValue{v.field.Child(child.key), child.value})
 		}
@@ -102,6 +108,7 @@ func (v fieldValue) children(typ string) (children []fieldValue) {
 	return children
 }
 
+// typeOf returns the recorded type of a field, or "" if there is none. The root of a document is always an object.
 func (f Fields) typeOf(field Field) string {
 	if len(field) == 1 {
 		return TypeObject
@@ -109,86 +116,93 @@ func (f Fields) typeOf(field Field) string {
 	return f[field.String()]
 }
 
-// Add records the type of a field, unless its parent shows that the guess of [Fields.Missing] was wrong.
+// Add records the type of a field. It ignores a field that does not fit its parent's type, such as a list item below an object.
+// That happens when [Fields.Missing] guessed wrong.
 func (f Fields) Add(field Field, typ string) {
-	parent := map[string]string{EachItem: TypeList, EachValue: TypeMap}[field[len(field)-1]]
-	if parent == "" {
-		parent = TypeObject
+	parentType := TypeObject
+	switch field[len(field)-1] {
+	case EachItem:
+		parentType = TypeList
+	case EachValue:
+		parentType = TypeMap
 	}
-	if f.typeOf(field[:len(field)-1]) == parent {
+	if f.typeOf(field[:len(field)-1]) == parentType {
 		f[field.String()] = typ
 	}
 }
 
-// ErrTooManyFields is a problem of documents whose fields are too many to ask kops about.
+// ErrTooManyFields means that the documents have too many distinct fields to probe kops for all of them.
 var ErrTooManyFields = errors.New("the manifests have thousands of different fields, far more than kops knows; remove those that are not kops's")
 
 // A Schema checks documents against [Fields].
 type Schema struct{ kinds *schema }
 
-// Schema needs the fields of the documents that it will check: it takes any other for one that kops does not have.
+// Schema builds a schema from the fields. f must cover the documents that will be checked, because the schema reports any other
+// field as unknown to kops.
 func (f Fields) Schema() Schema {
 	root := &schema{fields: map[string]*schema{}}
 	byKey := map[string]*schema{}
-	for kind := range kinds() {
+	for kind := range kindSchemas() {
 		root.fields[kind] = &schema{fields: map[string]*schema{}}
 		byKey[kind] = root.fields[kind]
 	}
 	for _, key := range slices.Sorted(maps.Keys(f)) { // a parent is a prefix, so it comes first
 		s := &schema{}
-		cut := strings.LastIndexByte(key, ' ')
+		lastSpace := strings.LastIndexByte(key, ' ')
 		switch f[key] {
 		case TypeNone, TypeUnknown:
 			continue
 		case TypeObject:
 			s.fields = map[string]*schema{}
 		case TypeList:
-			s.list = &schema{scalar: TypeAny}
+			s.listItem = &schema{scalar: TypeAny}
 		case TypeMap:
-			s.each = &schema{scalar: TypeAny}
+			s.mapValue = &schema{scalar: TypeAny}
 		default:
 			s.scalar = f[key]
 		}
 		byKey[key] = s
-		switch parent := byKey[key[:max(cut, 0)]]; {
+		switch parent := byKey[key[:max(lastSpace, 0)]]; {
 		case parent == nil:
-		case parent.list != nil:
-			parent.list = s
-		case parent.each != nil:
-			parent.each = s
+		case parent.listItem != nil:
+			parent.listItem = s
+		case parent.mapValue != nil:
+			parent.mapValue = s
 		case parent.fields != nil:
-			parent.fields[key[cut+1:]] = s
+			parent.fields[key[lastSpace+1:]] = s
 		}
 	}
 	return Schema{root}
 }
 
-// Check returns the unknown fields and the values of a wrong type in a document, and its spec without them.
+// Check returns the document's spec without its unknown fields and values of the wrong type, and a problem for each of those.
 func (s Schema) Check(document Source) (spec map[string]any, problems []Problem) {
 	if document.root == nil {
 		return nil, nil
 	}
 	c := newChecker(document.file)
 	c.booleans = document.booleans
-	tree, _ := c.check(document.root, s.kinds.fields[document.kind], "").(map[string]any)
+	tree, _ := c.checkValue(document.root, s.kinds.fields[document.kind], "").(map[string]any)
 	spec, _ = tree["spec"].(map[string]any)
-	return spec, c.found
+	return spec, c.problems
 }
 
-// untyped reads a value that only kops has a type for, as kops's YAML parser would, and records the positions in it.
-func (c *checker) untyped(v *value, path string) any {
+// checkUntyped converts a value whose type only kops knows, as kops's YAML parser would. It records the positions inside the
+// value, and which scalars became booleans.
+func (c *checker) checkUntyped(v *value, path string) any {
 	switch v.kind {
 	case yaml.MappingNode:
 		return c.checkMap(v, untypedSchema, path)
 	case yaml.SequenceNode:
 		return c.checkList(v, untypedSchema, path)
 	}
-	if _, is := v.boolean(); is {
+	if _, is := v.parseBool(); is {
 		c.booleans[path] = true
 	}
 	return plainValue(v)
 }
 
+// typeUntyped is the type of fields that Quorate's structs lack. Unlike for [TypeAny], positions inside them are recorded.
 const typeUntyped = "untyped"
 
-var untypedSchema = &schema{list: &schema{scalar: typeUntyped}, each: &schema{scalar: typeUntyped}}
+var untypedSchema = &schema{listItem: &schema{scalar: typeUntyped}, mapValue: &schema{scalar: typeUntyped}}

@@ -23,12 +23,12 @@ type Identity struct {
 	Line int
 }
 
-// Identify lists the documents of a file that are meant for kops. Unlike [Decode] it also makes what it can of
-// documents with syntax errors, with a misspelt apiVersion or kind, and in UTF-16.
+// Identify lists the documents of a file that are meant for kops. Unlike [Decode], it also recognizes documents that have
+// syntax errors, a misspelt apiVersion or kind, or are in UTF-16.
 func Identify(data []byte) []Identity {
 	data = bytes.ToValidUTF8(bytes.ReplaceAll(data, []byte{0}, nil), nil)
 	var found []Identity
-	for c := range chunks(data) {
+	for c := range splitDocuments(data) {
 		if len(found) > MaxDocuments {
 			break
 		}
@@ -41,15 +41,15 @@ func Identify(data []byte) []Identity {
 	return found
 }
 
-// identifyYAML reports false if the text cannot be parsed.
+// identifyYAML returns the identities of the kops documents in a chunk. ok is false if the chunk cannot be parsed.
 func identifyYAML(c chunk) (found []Identity, ok bool) {
-	for node, err := range nodes(c.text) {
+	for node, err := range parseDocuments(c.text) {
 		if err != nil {
 			return nil, false
 		}
-		e := expander{before: c.before, most: MaxValues}
+		e := expander{lineOffset: c.lineOffset, maxValues: MaxValues}
 		top := e.expand(node, 0)
-		if len(e.found) > 0 {
+		if len(e.problems) > 0 {
 			return nil, false
 		}
 		// kops prints several documents as a JSON array, kubectl as a List.
@@ -70,23 +70,25 @@ var (
 	labelText   = fieldPattern(ClusterLabel)
 )
 
-// fieldPattern matches a key and captures its value, in block style, flow style and JSON.
+// fieldPattern returns a regexp that matches a key and captures its value, in block style, flow style and JSON.
 func fieldPattern(key string) *regexp.Regexp {
 	return regexp.MustCompile(`(?:^|[\s{,"'\x{feff}])` + regexp.QuoteMeta(key) + `["']?[ \t]*:[ \t]*["']?([^\s"',}#]+)`)
 }
 
+// identifyText extracts an identity from a chunk that is not valid YAML, using regexps. It reports whether the chunk seems to
+// be a kops document.
 func identifyText(c chunk) (Identity, bool) {
 	text := commentLine.ReplaceAll(c.text, nil)
-	first := func(pattern *regexp.Regexp, text []byte) string {
+	firstMatch := func(pattern *regexp.Regexp, text []byte) string {
 		if match := pattern.FindSubmatch(text); match != nil {
 			return string(match[1])
 		}
 		return ""
 	}
 	_, metadata, _ := bytes.Cut(text, []byte("metadata"))
-	kind := first(kindText, text)
-	label := first(labelText, text)
-	return newIdentity(kind, first(nameText, metadata), label, c.before+1), isKopsType(first(versionText, text), kind, label)
+	kind := firstMatch(kindText, text)
+	label := firstMatch(labelText, text)
+	return newIdentity(kind, firstMatch(nameText, metadata), label, c.lineOffset+1), isKopsType(firstMatch(versionText, text), kind, label)
 }
 
 func newIdentity(kind, name, label string, line int) Identity {
@@ -96,17 +98,18 @@ func newIdentity(kind, name, label string, line int) Identity {
 	return Identity{Kind: kind, Name: name, Cluster: label, Line: line}
 }
 
+// resemblesKops reports whether a parsed document is meant for kops; see [isKopsType].
 func resemblesKops(v *value) bool {
 	return isKopsType(v.lookup("apiVersion").text, v.lookup("kind").text, v.lookup("metadata", "labels", ClusterLabel).text)
 }
 
-// isKopsType reports whether a document is meant for kops, even with a typo in apiVersion or kind. Other APIs have
-// kinds of the same names, so the kind alone does not tell.
+// isKopsType reports whether a document is meant for kops, even with a typo in apiVersion or kind. The kind alone is not
+// enough, because other APIs have kinds with the same names.
 func isKopsType(version, kind, clusterLabel string) bool {
 	group, _, _ := strings.Cut(strings.ToLower(version), "/")
 	nearVersion := strings.HasPrefix(group, "kops") || IsTypo(group, "kops.k8s.io") || group == "v1alpha2"
 	switch {
-	case isKops(version):
+	case isKopsAPIVersion(version):
 		return true
 	case IsTypo(kind, KindInstanceGroup), IsTypo(kind, KindSSHCredential):
 		return nearVersion || clusterLabel != ""
@@ -116,13 +119,13 @@ func isKopsType(version, kind, clusterLabel string) bool {
 
 // IsTypo reports whether two names differ by at most two edits.
 func IsTypo(a, b string) bool {
-	return max(len(a)-len(b), len(b)-len(a)) <= fewEdits && max(len(a), len(b)) <= longestName && distance(a, b) <= fewEdits
+	return max(len(a)-len(b), len(b)-len(a)) <= maxTypoEdits && max(len(a), len(b)) <= maxNameLength && editDistance(a, b) <= maxTypoEdits
 }
 
-// longestName is that of DNS; it bounds the work of [IsTypo].
-const longestName = 253
+// maxNameLength is the maximum length of a DNS name. It bounds the work of [IsTypo].
+const maxNameLength = 253
 
-// lookup descends through mappings. It returns an empty value where a key is missing.
+// lookup returns the value at a path of nested keys. If a key is missing it returns an empty value, never nil.
 func (v *value) lookup(keys ...string) *value {
 	for _, key := range keys {
 		if v = v.get(key); v == nil {

@@ -1,11 +1,11 @@
 package kopsspec
 
-// InstanceGroup is an InstanceGroup document: instances of one role, kept at a number.
+// InstanceGroup is an InstanceGroup document: a set of instances with the same role and configuration.
 type InstanceGroup struct {
 	Metadata Metadata          `json:"metadata"`
 	Spec     InstanceGroupSpec `json:"spec"`
 
-	// Raw is the whole checked spec, which kops is asked about.
+	// Raw is the complete spec, without invalid values. It is the input for kops.
 	Raw    map[string]any `json:"-"`
 	Source Source         `json:"-"`
 }
@@ -13,26 +13,27 @@ type InstanceGroup struct {
 // ClusterLabel names the cluster that a group or a credential belongs to.
 const ClusterLabel = "kops.k8s.io/cluster"
 
-// Name is the group's name inside its cluster.
+// Name returns the group's name, which is unique within its cluster.
 func (g InstanceGroup) Name() string { return g.Metadata.Name }
 
-// Cluster is the name of the cluster the group says it belongs to.
+// Cluster returns the cluster name in the group's [ClusterLabel].
 func (g InstanceGroup) Cluster() string { return g.Metadata.Labels[ClusterLabel] }
 
-// Role is the group's role; empty if what was written is no role.
+// Role returns the group's role, or "" if spec.role is not a known role.
 func (g InstanceGroup) Role() Role { return roleSpellings[g.Spec.Role] }
 
-// Karpenter reports that Karpenter launches the group's instances: it has neither launch template nor Auto Scaling group.
+// Karpenter reports whether Karpenter manages the group. Such a group has no launch template and no Auto Scaling group.
 func (g InstanceGroup) Karpenter() bool { return g.Spec.Manager == "Karpenter" }
 
-// InstanceGroupSpec is the part of spec that is read here, as it is written. Sizes of volumes are in GiB.
+// InstanceGroupSpec has the fields of an InstanceGroup's spec that Quorate reads. kops's defaults are not applied. Volume sizes
+// are in GiB.
 type InstanceGroupSpec struct {
 	CloudLabels           map[string]string `json:"cloudLabels"`
 	ExternalLoadBalancers []struct {
 		TargetGroupARN string `json:"targetGroupArn"`
 	} `json:"externalLoadBalancers"`
 	IAM struct {
-		Profile string `json:"profile"` // the ARN of one made elsewhere
+		Profile string `json:"profile"` // the ARN of an existing instance profile
 	} `json:"iam"`
 	Image                   string                `json:"image"`
 	MachineType             string                `json:"machineType"`
@@ -66,7 +67,8 @@ type MixedInstancesPolicy struct {
 	SpotInstancePools          int       `json:"spotInstancePools"`
 }
 
-// RollingUpdate is the pace of replacing instances; a number or a percentage.
+// RollingUpdate limits how many instances are replaced at once. MaxSurge and MaxUnavailable are each a number or a percentage
+// such as "25%".
 type RollingUpdate struct {
 	DrainAndTerminate *bool `json:"drainAndTerminate"`
 	MaxSurge          any   `json:"maxSurge"`
@@ -83,8 +85,8 @@ type Volume struct {
 	Key        string `json:"key"`
 }
 
-// WarmPool keeps instances that have booted once beside a group; of a cluster, beside every group of workers
-// or API servers.
+// WarmPool configures a pool of pre-initialized instances for a group. On a Cluster, it applies to every group of workers or
+// API servers.
 type WarmPool struct {
 	LifecycleHookTimeout int  `json:"lifecycleHookTimeout"` // in seconds
 	MaxSize              *int `json:"maxSize"`              // 0 for none

@@ -25,24 +25,26 @@ var (
 	freeText = regexp.MustCompile(`(?i)^(annotations|identityMappings|hooks|fileAssets|additionalUserData|env|containerd)$|template$|corefile|^(additionalPolicies|inlinePolicy)$|password`)
 )
 
-// findPlaceholder finds the first value of a kops document that a tool was meant to replace.
-func (d *decoder) findPlaceholder(v *value) bool {
+// reportPlaceholder adds an error for the first unexpanded Go template action or shell variable in v, and reports whether it
+// found one. It skips multi-line values and the fields that match freeText.
+func (d *decoder) reportPlaceholder(v *value) bool {
 	if v.kind == yaml.ScalarNode && !v.block && !strings.Contains(v.text, "\n") {
 		switch {
 		case templateValue.MatchString(v.text):
-			d.problem(v, "", templateMessage)
+			d.errorf(v, "", templateMessage)
 		case shellVariable.MatchString(v.text):
-			d.problem(v, "", variableMessage)
+			d.errorf(v, "", variableMessage)
 		default:
 			return false
 		}
 		return true
 	}
-	return slices.ContainsFunc(v.items, d.findPlaceholder) ||
-		slices.ContainsFunc(v.fields, func(f field) bool { return !freeText.MatchString(f.key) && d.findPlaceholder(f.value) })
+	return slices.ContainsFunc(v.items, d.reportPlaceholder) ||
+		slices.ContainsFunc(v.fields, func(f field) bool { return !freeText.MatchString(f.key) && d.reportPlaceholder(f.value) })
 }
 
-// explainTemplate returns one problem in place of all if the text is no YAML at or next to an action of a Go template.
+// explainTemplate detects a Go template that was mistaken for a manifest: a problem without a YAML path is on, or just below, a
+// line with a template action. It then returns one problem to report instead of all the others.
 func explainTemplate(data []byte, problems []Problem) (Problem, bool) {
 	if len(problems) == 0 || !bytes.Contains(data, []byte("{{")) {
 		return Problem{}, false

@@ -17,9 +17,9 @@ const (
 	Warning Severity = "warning" // the manifest is used; its author should know
 )
 
-// Problem is something a manifest's author can fix. Line and Column count from 1; 0 means that the
-// problem belongs to the file as a whole. Path is the YAML path inside the document, such as
-// spec.etcdClusters[0].etcdMembers[1].name. Message is a sentence that says what to do.
+// Problem is an error or warning about a manifest. Line and Column count from 1; 0 means that the problem concerns the whole
+// file. Path is the YAML path inside the document, such as spec.etcdClusters[0].etcdMembers[1].name. Message says what is wrong
+// and how to fix it.
 type Problem struct {
 	File     string   `json:"file"`
 	Line     int      `json:"line"`
@@ -27,13 +27,13 @@ type Problem struct {
 	Path     string   `json:"path,omitempty"`
 	Severity Severity `json:"severity"`
 	Message  string   `json:"message"`
-	// Syntax says that the text or a field could not be read, so other problems may only follow from this one.
+	// Syntax is true if the text or a field could not be parsed. Other problems may be mere consequences of this one.
 	Syntax bool `json:"-"`
 	// UnknownField says that the problem is a field that does not exist. Another version of kops may have it.
 	UnknownField bool `json:"-"`
 }
 
-// String prints the problem as compilers do, so that editors can jump to it, on one line.
+// String formats the problem on one line as FILE:LINE:COLUMN: MESSAGE, like a compiler, so that editors can jump to it.
 func (p Problem) String() string {
 	text := fmt.Sprintf("%s:%d:%d: ", p.File, p.Line, p.Column)
 	if p.Severity == Warning {
@@ -45,8 +45,7 @@ func (p Problem) String() string {
 	return printable.Line(text + p.Message)
 }
 
-// SortProblems orders problems by position, so that a report reads like the file. What could not be read comes first:
-// the others may only follow from it.
+// SortProblems sorts problems by position. Syntax errors come first, because they may be the cause of the others.
 func SortProblems(ps []Problem) {
 	rank := map[bool]int{true: 0, false: 1}
 	slices.SortStableFunc(ps, func(a, b Problem) int {

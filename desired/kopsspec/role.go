@@ -1,9 +1,9 @@
 package kopsspec
 
-// Role is what the instances of a group are for.
+// Role is the role of an instance group.
 type Role string
 
-// The roles of kops that instances can have here.
+// The kops roles that Quorate supports.
 const (
 	ControlPlane Role = "ControlPlane"
 	Node         Role = "Node"
@@ -11,8 +11,8 @@ const (
 	APIServer    Role = "APIServer"
 )
 
-// roleSpellings are the words for a role in files. kops writes "Master" and reads "ControlPlane";
-// control-plane is the spelling of its command line and of newer manifests.
+// roleSpellings maps the values of spec.role to roles. kops writes "Master" and also reads "ControlPlane". Its command line and
+// newer manifests use "control-plane".
 var roleSpellings = map[string]Role{
 	"Master":        ControlPlane,
 	"ControlPlane":  ControlPlane,

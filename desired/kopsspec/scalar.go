@@ -10,52 +10,54 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// checkScalar accepts what kops's own decoder accepts for a type, and says what was expected otherwise.
+// checkScalar returns v as the schema's scalar type, accepting what kops's own decoder accepts. Otherwise it adds an error that
+// says what was expected, and returns nil.
 func (c *checker) checkScalar(v *value, s *schema, path string) any {
-	got, ok := v.scalar(s.scalar)
+	got, ok := v.parseScalar(s.scalar)
 	switch {
 	case s.scalar == "string" && v.isString() && c.booleans[path]:
-		c.problem(v, path, "expected a string, found the boolean %s; put it in quotes", v.text)
+		c.errorf(v, path, "expected a string, found the boolean %s; put it in quotes", v.text)
 	case ok && v.kind == yaml.ScalarNode:
 		return got
 	case s.scalar == "string" && v.plain:
-		c.problem(v, path, "expected a string, found %s; put it in quotes", v.describe())
+		c.errorf(v, path, "expected a string, found %s; put it in quotes", v.describe())
 	default:
-		c.problem(v, path, "expected %s, found %s", expected(s.scalar), v.describe())
+		c.errorf(v, path, "expected %s, found %s", describeType(s.scalar), v.describe())
 	}
 	return nil
 }
 
-func (v *value) scalar(typ string) (any, bool) {
+// parseScalar converts v to a scalar type of [Fields] or to "text", and reports whether v is valid for that type.
+func (v *value) parseScalar(typ string) (any, bool) {
 	switch typ {
-	case "text": // a string that needs no quotes around digits
+	case "text": // like "string", but unquoted numbers and booleans are accepted too
 		return v.text, true
 	case "string":
 		return v.text, v.isString()
 	case "bool":
-		return v.boolean()
+		return v.parseBool()
 	case "duration":
 		_, err := time.ParseDuration(v.text)
 		return v.text, err == nil && v.isString()
 	case "quantity":
-		return v.text, quantity.MatchString(v.text)
+		return v.text, quantitySyntax.MatchString(v.text)
 	case "float64":
 		n, err := strconv.ParseFloat(v.text, 64)
 		return n, err == nil && (v.tag == "!!int" || v.tag == "!!float")
 	case "intOrString":
-		if n, ok := v.integer("int32"); ok {
+		if n, ok := v.parseInt("int32"); ok {
 			return n, true
 		}
 		return v.text, v.isString()
 	}
-	return v.integer(typ)
+	return v.parseInt(typ)
 }
 
-// isString counts a date as a string: kops's decoder has no dates.
+// isString reports whether v is a string. A timestamp counts as one, because kops's decoder has no date type.
 func (v *value) isString() bool { return v.tag == "!!str" || v.tag == "!!timestamp" }
 
-// boolean knows the words of YAML 1.1 as well, because kops reads them.
-func (v *value) boolean() (any, bool) {
+// parseBool parses an unquoted boolean. Like kops, it also accepts yes, no, on and off from YAML 1.1.
+func (v *value) parseBool() (any, bool) {
 	if !v.plain {
 		return nil, false
 	}
@@ -68,22 +70,29 @@ func (v *value) boolean() (any, bool) {
 	return nil, false
 }
 
-// integerBits gives the range of each integer type; negative means unsigned.
+// integerBits has the size in bits of each integer type. A negative size marks an unsigned type.
 var integerBits = map[string]int{"int": 64, "int8": 8, "int16": 16, "int32": 32, "int64": 64, "uint8": -8, "uint16": -16, "uint32": -32}
 
-func (v *value) integer(typ string) (any, bool) {
+// parseInt returns v as an int64, and reports whether it is an integer in the range of the named Go type.
+func (v *value) parseInt(typ string) (any, bool) {
 	bits, known := integerBits[typ]
 	if !known || v.tag != "!!int" {
 		return nil, false
 	}
-	n, err := strconv.ParseInt(strings.ReplaceAll(v.text, "_", ""), 0, max(bits, -bits+1))
-	return n, err == nil && (bits > 0 || n >= 0 && n < 1<<-bits)
+	digits := strings.ReplaceAll(v.text, "_", "")
+	if bits > 0 {
+		n, err := strconv.ParseInt(digits, 0, bits)
+		return n, err == nil
+	}
+	n, err := strconv.ParseInt(digits, 0, -bits+1) // one more bit for the sign
+	return n, err == nil && n >= 0 && n < 1<<-bits
 }
 
-// quantity is the notation of Kubernetes: a decimal number with a binary, decimal or exponent suffix.
-var quantity = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$`)
+// quantitySyntax matches a Kubernetes quantity: a decimal number with an optional binary, decimal or exponent suffix.
+var quantitySyntax = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$`)
 
-func expected(typ string) string {
+// describeType returns a phrase for a scalar type, to follow "expected" in an error message.
+func describeType(typ string) string {
 	switch typ {
 	case "string", "text":
 		return "a string"
@@ -101,7 +110,7 @@ func expected(typ string) string {
 	return "a whole number (" + typ + ")"
 }
 
-// plainValue keeps a value whose type is not known here.
+// plainValue converts v to Go maps, slices and scalars without a schema. It infers the type of each scalar from its YAML form.
 func plainValue(v *value) any {
 	switch v.kind {
 	case yaml.MappingNode:
@@ -120,13 +129,15 @@ func plainValue(v *value) any {
 	if v.isNull() {
 		return nil
 	}
-	if b, ok := v.boolean(); ok {
+	if b, ok := v.parseBool(); ok {
 		return b
 	}
-	if n, ok := v.integer("int64"); ok {
+	if n, ok := v.parseInt("int64"); ok {
 		return n
 	}
-	if n, err := strconv.ParseFloat(v.text, 64); err == nil && v.tag == "!!float" && !math.IsInf(n, 0) && !math.IsNaN(n) {
+	n, err := strconv.ParseFloat(v.text, 64)
+	isFinite := !math.IsInf(n, 0) && !math.IsNaN(n)
+	if err == nil && v.tag == "!!float" && isFinite {
 		return n
 	}
 	return v.text

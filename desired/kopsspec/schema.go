@@ -5,18 +5,18 @@ import (
 	"sync"
 )
 
-// schema is what is known of one value: exactly one of scalar, list, each and fields is set.
+// A schema describes the type of one value. Exactly one of scalar, listItem, mapValue and fields is set.
 type schema struct {
-	scalar string             // a type of [Fields]: string, bool, int32, quantity, duration, …
-	list   *schema            // the items of a list
-	each   *schema            // the values of a map with free keys
-	fields map[string]*schema // the fields of an object
-	// open says that the object may have more fields, which only kops knows.
+	scalar   string             // a type of [Fields]: string, bool, int32, quantity, duration, …
+	listItem *schema            // the items of a list
+	mapValue *schema            // the values of a map with free keys
+	fields   map[string]*schema // the fields of an object
+	// open allows the object to have additional fields, which only kops knows.
 	open bool
 }
 
-// kinds are the schemas of the fields that Quorate reads itself, by the kind of document.
-var kinds = sync.OnceValue(func() map[string]*schema {
+// kindSchemas returns, for each kind of document, the schema of the fields that Quorate reads.
+var kindSchemas = sync.OnceValue(func() map[string]*schema {
 	return map[string]*schema{
 		KindCluster:       openSchemaOf(reflect.TypeFor[Cluster]()),
 		KindInstanceGroup: openSchemaOf(reflect.TypeFor[InstanceGroup]()),
@@ -24,13 +24,14 @@ var kinds = sync.OnceValue(func() map[string]*schema {
 	}
 })
 
-// openSchemaOf describes a type with json tags that is a part of one of kops's.
+// openSchemaOf derives a schema from a Go type with json tags. Its objects are open, because Quorate's structs have only some
+// of kops's fields.
 func openSchemaOf(t reflect.Type) *schema {
 	switch t.Kind() {
 	case reflect.Slice:
-		return &schema{list: openSchemaOf(t.Elem())}
+		return &schema{listItem: openSchemaOf(t.Elem())}
 	case reflect.Map:
-		return &schema{each: openSchemaOf(t.Elem())}
+		return &schema{mapValue: openSchemaOf(t.Elem())}
 	case reflect.Pointer:
 		return openSchemaOf(t.Elem())
 	case reflect.Interface:

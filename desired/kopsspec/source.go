@@ -14,25 +14,25 @@ type Position struct {
 	Line, Column int
 }
 
-// Source remembers where each value of a document stands. It lives beside the decoded structs, so
-// that rules written later can point at the line they complain about.
+// Source records the position of each value in a document. The decoded structs carry it, so that later validation can report
+// the line of a problem.
 type Source struct {
-	file    string
-	start   Position
-	at      map[string]Position
-	scalars map[string]*value
-	// kind and root are the document, for [Schema.Check].
+	file      string
+	start     Position
+	positions map[string]Position
+	scalars   map[string]*value
+	// kind and root are the document's kind and parsed content, for [Schema.Check].
 	kind string
 	root *value
-	// booleans are the paths of words such as yes that kops is given as booleans, because Quorate has no type for them.
+	// booleans has the paths of untyped values, such as yes, that were converted to booleans for kops.
 	booleans map[string]bool
 }
 
-// At finds the position of the value at a YAML path. A path that the document does not have, such as
-// that of a missing field, is answered with the nearest enclosing value.
+// At returns the position of the value at a YAML path. If the document lacks the path, it returns the position of the nearest
+// enclosing value.
 func (s Source) At(path string) Position {
 	for path != "" {
-		if p, ok := s.at[path]; ok {
+		if p, ok := s.positions[path]; ok {
 			return p
 		}
 		path = path[:max(strings.LastIndexAny(path, ".["), 0)]
@@ -40,13 +40,13 @@ func (s Source) At(path string) Position {
 	return s.start
 }
 
-// Has tells whether the document writes a value at the path.
+// Has reports whether the document has a value at the path.
 func (s Source) Has(path string) bool {
-	_, ok := s.at[path]
+	_, ok := s.positions[path]
 	return ok
 }
 
-// TextLine is the line on which the text at a path begins: below the bar, if it is a block.
+// TextLine returns the line on which the string at a path starts. For a block scalar, that is the line after the | or >.
 func (s Source) TextLine(path string) int {
 	if v := s.scalars[path]; v != nil && v.block {
 		return v.line + 1
@@ -54,21 +54,23 @@ func (s Source) TextLine(path string) int {
 	return s.At(path).Line
 }
 
-// Problem points a sentence at a path of the document.
+// Problem returns a problem at a YAML path of the document.
 func (s Source) Problem(severity Severity, path, message string) Problem {
 	at := s.At(path)
 	return Problem{File: s.file, Line: at.Line, Column: at.Column, Path: path, Severity: severity, Message: message}
 }
 
-// regrouped is what the newest format of kops, whose names it uses, groups or spells otherwise than v1alpha2.
-var regrouped = strings.NewReplacer("spec.", "", "networking.", "", "cloudprovider.aws.", "", "cloudconfig.", "", "objectmeta", "metadata", "aws", "", ".", "", "[", "", "]", "", `"`, "")
+// pathNormalizer makes lower-case field paths comparable. kops's errors use the paths of its newest API version, which groups
+// and spells some fields differently than v1alpha2.
+var pathNormalizer = strings.NewReplacer("spec.", "", "networking.", "", "cloudprovider.aws.", "", "cloudconfig.", "", "objectmeta", "metadata", "aws", "", ".", "", "[", "", "]", "", `"`, "")
 
-// Find is the path at which the document has what kops calls path. What is not written stands in the nearest value around it.
+// Find translates a field path from an error of kops to the YAML path in this document. It translates the longest prefix that
+// the document has, and keeps the rest unchanged.
 func (s Source) Find(path string) string {
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
-		name := regrouped.Replace(strings.ToLower(path[:end]))
-		for _, known := range slices.Sorted(maps.Keys(s.at)) {
-			if regrouped.Replace(strings.ToLower(known)) == name {
+		name := pathNormalizer.Replace(strings.ToLower(path[:end]))
+		for _, known := range slices.Sorted(maps.Keys(s.positions)) {
+			if pathNormalizer.Replace(strings.ToLower(known)) == name {
 				return known + path[end:]
 			}
 		}
@@ -76,15 +78,16 @@ func (s Source) Find(path string) string {
 	return path
 }
 
-var quoted = regexp.MustCompile(`"([^"]+)"`)
+var quotedText = regexp.MustCompile(`"([^"]+)"`)
 
-// Quoted is the path of the first value that a sentence quotes; empty if it quotes none.
-func (s Source) Quoted(sentence string) string {
-	for _, word := range quoted.FindAllStringSubmatch(sentence, -1) {
+// Quoted returns the YAML path of the first value of the document that a message mentions in double quotes, or "" if there is
+// none. If the value occurs several times, it returns the earliest occurrence.
+func (s Source) Quoted(message string) string {
+	for _, match := range quotedText.FindAllStringSubmatch(message, -1) {
 		paths := slices.Collect(maps.Keys(s.scalars))
-		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != word[1] }); len(paths) > 0 {
+		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != match[1] }); len(paths) > 0 {
 			return slices.MinFunc(paths, func(a, b string) int {
-				return cmp.Or(cmp.Compare(s.at[a].Line, s.at[b].Line), cmp.Compare(s.at[a].Column, s.at[b].Column), cmp.Compare(a, b))
+				return cmp.Or(cmp.Compare(s.positions[a].Line, s.positions[b].Line), cmp.Compare(s.positions[a].Column, s.positions[b].Column), cmp.Compare(a, b))
 			})
 		}
 	}

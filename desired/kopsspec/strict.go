@@ -9,33 +9,35 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxStrictValues also bounds time: the library compares each key of a mapping with each other one.
+// maxStrictValues limits the number of values in a file for [Strict]. It also bounds the time, because the YAML library
+// compares every pair of keys in a mapping.
 const maxStrictValues = 20_000
 
-// Strict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. It checks what [Decode]
-// checks, but every unknown field is an error, and so is a second document. With a section, only that top-level key is
-// checked, and [Source.Has] tells whether it is there.
+// Strict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. It makes the same checks as
+// [Decode], but every unknown field is an error, and so is a second document. If section is not empty, only that top-level key
+// is checked, and [Source.Has] reports whether the file has it.
 func Strict(file string, data []byte, section string, into any) (Source, []Problem) {
 	c := newChecker(file)
 	c.strict = true
-	node, problems := only(c.Source, data)
+	node, problems := parseSingleDocument(c.Source, data)
 	if problems != nil {
 		return c.Source, problems
 	}
-	e := expander{file: file, most: maxStrictValues}
+	e := expander{file: file, maxValues: maxStrictValues}
 	v := e.expand(node, 0)
-	s := schemaOf(reflect.TypeOf(into).Elem())
+	s := strictSchemaOf(reflect.TypeOf(into).Elem())
 	if section != "" {
 		v = v.get(section)
 		s = s.fields[section]
 	}
-	if e.found != nil || v == nil {
-		return c.Source, e.found
+	if e.problems != nil || v == nil {
+		return c.Source, e.problems
 	}
 	c.start = Position{file, v.line, v.column}
-	c.at[section] = c.start // also if it is null
-	if c.check(v, s, section); c.found != nil {
-		return c.Source, c.found
+	c.positions[section] = c.start // also if it is null
+	c.checkValue(v, s, section)
+	if c.problems != nil {
+		return c.Source, c.problems
 	}
 	if err := node.Load(into); err != nil {
 		return c.Source, []Problem{syntaxProblem(file, 0, err)}
@@ -43,7 +45,7 @@ func Strict(file string, data []byte, section string, into any) (Source, []Probl
 	return c.Source, nil
 }
 
-// A Report collects what is wrong with a file that [Strict] has read.
+// A Report collects the problems of a file that [Strict] has decoded.
 type Report struct {
 	Source
 	Problems []Problem
@@ -54,7 +56,7 @@ func (r *Report) Errorf(path, format string, args ...any) {
 	r.Problems = append(r.Problems, r.Problem(Error, path, fmt.Sprintf(format, args...)))
 }
 
-// Expect adds errors unless the file says that it is Quorate's, and of the wanted kind.
+// Expect adds an error if apiVersion is not quorate.dev/v1, and another if kind is not the wanted one.
 func (r *Report) Expect(wanted, apiVersion, kind string) {
 	const version = "quorate.dev/v1"
 	if apiVersion != version {
@@ -65,12 +67,12 @@ func (r *Report) Expect(wanted, apiVersion, kind string) {
 	}
 }
 
-// only is the one document of a file.
-func only(s Source, data []byte) (node *yaml.Node, problems []Problem) {
-	if p, bad := textProblem(s.file, data); bad {
+// parseSingleDocument parses a file that must have exactly one YAML document.
+func parseSingleDocument(s Source, data []byte) (node *yaml.Node, problems []Problem) {
+	if p, bad := checkSizeAndEncoding(s.file, data); bad {
 		return nil, []Problem{p}
 	}
-	for n, err := range nodes(data) {
+	for n, err := range parseDocuments(data) {
 		if err != nil {
 			return nil, []Problem{syntaxProblem(s.file, 0, err)}
 		}
@@ -86,14 +88,15 @@ func only(s Source, data []byte) (node *yaml.Node, problems []Problem) {
 	return node, nil
 }
 
-func schemaOf(t reflect.Type) *schema {
+// strictSchemaOf derives a schema from a Go type with yaml tags. Its objects allow no additional fields.
+func strictSchemaOf(t reflect.Type) *schema {
 	switch t.Kind() {
 	case reflect.Slice:
-		return &schema{list: schemaOf(t.Elem())}
+		return &schema{listItem: strictSchemaOf(t.Elem())}
 	case reflect.Map:
-		return &schema{each: schemaOf(t.Elem())}
+		return &schema{mapValue: strictSchemaOf(t.Elem())}
 	case reflect.Pointer:
-		return schemaOf(t.Elem())
+		return strictSchemaOf(t.Elem())
 	case reflect.Interface:
 		return &schema{scalar: "any"}
 	case reflect.String:
@@ -102,9 +105,9 @@ func schemaOf(t reflect.Type) *schema {
 		s := &schema{fields: map[string]*schema{}}
 		for f := range t.Fields() {
 			if name, option, _ := strings.Cut(f.Tag.Get("yaml"), ","); option == "inline" {
-				maps.Copy(s.fields, schemaOf(f.Type).fields)
+				maps.Copy(s.fields, strictSchemaOf(f.Type).fields)
 			} else if name != "-" && name != "" {
-				s.fields[name] = schemaOf(f.Type)
+				s.fields[name] = strictSchemaOf(f.Type)
 			}
 		}
 		return s

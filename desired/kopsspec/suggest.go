@@ -5,46 +5,50 @@ import (
 	"strings"
 )
 
-// longestTypo bounds the work on a hostile name; the longest field of kops has 46 letters.
-const longestTypo = 64
+// maxTypoLength bounds the work on a hostile name. kops's longest field name has 46 letters.
+const maxTypoLength = 64
 
-// fewEdits are a slip of the pen; with more of them, a front that was left out is likelier.
-const fewEdits = 2
+// maxTypoEdits is the largest edit distance that is likely to be a typo. Beyond it, an omitted prefix is more likely.
+const maxTypoEdits = 2
 
-// Nearest finds the name that was probably meant: the same letters in another case, few edits away, or
-// with a front that was left out (members for etcdMembers).
+// Nearest returns the known name that was probably meant, and reports whether there is one. A candidate differs from name only
+// in case, by a few edits, or by a prefix that name omits (members for etcdMembers).
 func Nearest(name string, known iter.Seq[string]) (string, bool) {
-	if len(name) > longestTypo {
+	if len(name) > maxTypoLength {
 		return "", false
 	}
 	best := ""
 	bestDistance := (len(name)+2)/3 + 1
-	whole := ""
-	for k := range known {
-		if strings.EqualFold(k, name) {
-			return k, true
+	suffixMatch := ""
+	for candidate := range known {
+		if strings.EqualFold(candidate, name) {
+			return candidate, true
 		}
-		if len(name) > 3 && strings.HasSuffix(strings.ToLower(k), strings.ToLower(name)) && (whole == "" || shorter(k, whole)) {
-			whole = k
+		endsWithName := len(name) > 3 && strings.HasSuffix(strings.ToLower(candidate), strings.ToLower(name))
+		if endsWithName && (suffixMatch == "" || isShorter(candidate, suffixMatch)) {
+			suffixMatch = candidate
 		}
-		if d := len(k) - len(name); d > bestDistance || -d > bestDistance {
+		if lengthDiff := len(candidate) - len(name); lengthDiff > bestDistance || -lengthDiff > bestDistance {
 			continue
 		}
-		if d := distance(strings.ToLower(name), strings.ToLower(k)); d < bestDistance || d == bestDistance && best != "" && k < best {
-			best = k
-			bestDistance = d
+		distance := editDistance(strings.ToLower(name), strings.ToLower(candidate))
+		winsTie := distance == bestDistance && best != "" && candidate < best
+		if distance < bestDistance || winsTie {
+			best = candidate
+			bestDistance = distance
 		}
 	}
-	if best == "" || whole != "" && bestDistance > fewEdits {
-		best = whole
+	if best == "" || suffixMatch != "" && bestDistance > maxTypoEdits {
+		best = suffixMatch
 	}
 	return best, best != ""
 }
 
-func shorter(a, b string) bool { return len(a) < len(b) || len(a) == len(b) && a < b }
+// isShorter reports whether a is shorter than b. It breaks ties alphabetically.
+func isShorter(a, b string) bool { return len(a) < len(b) || len(a) == len(b) && a < b }
 
-// distance is the Levenshtein distance in bytes; field names are ASCII.
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance in bytes; field names are ASCII.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -6,8 +6,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// value is a YAML value with its aliases and merges expanded. Working on it instead of on the
-// parser's nodes means that the cost of expansion is paid, and bounded, in one place.
+// A value is a YAML value with its aliases and merge keys expanded. The rest of the package uses values instead of the parser's
+// nodes, so that the cost of expansion is bounded in one place.
 type value struct {
 	line, column int
 	kind         yaml.Kind // ScalarNode, SequenceNode or MappingNode
@@ -27,7 +27,7 @@ type field struct {
 
 func (v *value) isNull() bool { return v.kind == yaml.ScalarNode && v.tag == "!!null" }
 
-// get finds the value of a key, nil if there is none.
+// get returns the value of a key in a mapping, or nil if there is none.
 func (v *value) get(key string) *value {
 	for _, f := range v.fields {
 		if f.key == key {
@@ -39,46 +39,48 @@ func (v *value) get(key string) *value {
 
 // expander turns the nodes of one document into values.
 type expander struct {
-	file   string
-	before int // lines of the file before the document
-	values int // and keys
-	most   int
-	full   bool // a limit was hit; what is built from here on is thrown away
-	found  []Problem
+	file          string
+	lineOffset    int // lines of the file before the document
+	valueCount    int // the values and keys expanded so far
+	maxValues     int
+	limitExceeded bool // if set, the result is incomplete and must be discarded
+	problems      []Problem
 }
 
-func (e *expander) problem(n *yaml.Node, format string, args ...any) {
-	e.found = append(e.found, Problem{
-		File: e.file, Line: e.before + n.Line, Column: n.Column,
+func (e *expander) errorf(n *yaml.Node, format string, args ...any) {
+	e.problems = append(e.problems, Problem{
+		File: e.file, Line: e.lineOffset + n.Line, Column: n.Column,
 		Severity: Error, Message: fmt.Sprintf(format, args...), Syntax: true,
 	})
 }
 
-// refuse notes that a limit was hit, once: an alias bomb would otherwise be reported a million times.
-func (e *expander) refuse(n *yaml.Node, format string, args ...any) {
-	if !e.full {
-		e.problem(n, format, args...)
+// reportLimit records that a limit was exceeded. It adds an error only the first time, because an alias bomb would otherwise be
+// reported a million times.
+func (e *expander) reportLimit(n *yaml.Node, format string, args ...any) {
+	if !e.limitExceeded {
+		e.errorf(n, format, args...)
 	}
-	e.full = true
+	e.limitExceeded = true
 }
 
-// count reports whether one more key or value is within the limits.
-func (e *expander) count(n *yaml.Node) bool {
-	if e.values++; e.values > e.most {
-		e.refuse(n, "the document has more than %d values after its aliases are expanded; write it without aliases", e.most)
+// countValue counts one more key or value, and reports whether the document is still within the limits.
+func (e *expander) countValue(n *yaml.Node) bool {
+	e.valueCount++
+	if e.valueCount > e.maxValues {
+		e.reportLimit(n, "the document has more than %d values after its aliases are expanded; write it without aliases", e.maxValues)
 	}
-	return !e.full
+	return !e.limitExceeded
 }
 
-// expand copies a node. An alias to one of its own ancestors ends at the depth limit, an alias bomb at
-// the limit on values.
+// expand converts a node to a value, recursively. The depth limit stops an alias to its own ancestor, and the limit on values
+// stops an alias bomb.
 func (e *expander) expand(n *yaml.Node, depth int) *value {
-	v := &value{line: e.before + n.Line, column: n.Column, kind: yaml.ScalarNode, tag: "!!null"}
+	v := &value{line: e.lineOffset + n.Line, column: n.Column, kind: yaml.ScalarNode, tag: "!!null"}
 	switch {
-	case !e.count(n):
+	case !e.countValue(n):
 		return v
 	case depth > MaxDepth:
-		e.refuse(n, "values are nested more than %d deep", MaxDepth)
+		e.reportLimit(n, "values are nested more than %d deep", MaxDepth)
 		return v
 	}
 	switch n.Kind {
@@ -103,20 +105,20 @@ func (e *expander) expand(n *yaml.Node, depth int) *value {
 	return v
 }
 
-// expandAlias copies what the alias names, but says that it stands where the alias stands.
+// expandAlias expands the node that an alias refers to, and gives the result the position of the alias.
 func (e *expander) expandAlias(n *yaml.Node, depth int) *value {
 	v := e.expand(n.Alias, depth+1)
-	v.line = e.before + n.Line
+	v.line = e.lineOffset + n.Line
 	v.column = n.Column
 	return v
 }
 
-// expandFields copies the keys of a mapping. Keys of merges ("<<") come last and give way to keys that
-// are written out.
+// expandFields adds the entries of the mapping n to v. Entries from merge keys ("<<") come last, and never override explicit
+// keys.
 func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
 	var merges []*value
-	first := map[string]int{}
-	for i := 0; i+1 < len(n.Content) && e.count(n); i += 2 {
+	lineByKey := map[string]int{}
+	for i := 0; i+1 < len(n.Content) && e.countValue(n); i += 2 {
 		key := n.Content[i]
 		val := n.Content[i+1]
 		if key.ShortTag() == "!!merge" {
@@ -124,30 +126,32 @@ func (e *expander) expandFields(v *value, n *yaml.Node, depth int) {
 			continue
 		}
 		if key.Kind != yaml.ScalarNode {
-			e.problem(key, "a key must be a plain name, not a list or a mapping")
+			e.errorf(key, "a key must be a plain name, not a list or a mapping")
 			continue
 		}
-		if line, twice := first[key.Value]; twice {
-			e.problem(key, "%q is written twice, first on line %d; keep one of them", abridge(key.Value), line)
+		if line, isDuplicate := lineByKey[key.Value]; isDuplicate {
+			e.errorf(key, "%q is written twice, first on line %d; keep one of them", truncate(key.Value), line)
 			continue
 		}
-		first[key.Value] = e.before + key.Line
-		v.fields = append(v.fields, field{key.Value, e.before + key.Line, key.Column, e.expand(val, depth+1)})
+		lineByKey[key.Value] = e.lineOffset + key.Line
+		v.fields = append(v.fields, field{key.Value, e.lineOffset + key.Line, key.Column, e.expand(val, depth+1)})
 	}
 	for _, m := range merges {
-		e.merge(v, m, first)
+		e.mergeFields(v, m, lineByKey)
 	}
 }
 
-func (e *expander) merge(v, from *value, taken map[string]int) {
+// mergeFields adds to v the entries of from, which is a mapping or a list of mappings. It skips keys that are already in
+// lineByKey.
+func (e *expander) mergeFields(v, from *value, lineByKey map[string]int) {
 	for _, item := range from.items {
 		if item.kind == yaml.MappingNode {
-			e.merge(v, item, taken)
+			e.mergeFields(v, item, lineByKey)
 		}
 	}
 	for _, f := range from.fields {
-		if _, ok := taken[f.key]; !ok {
-			taken[f.key] = f.line
+		if _, ok := lineByKey[f.key]; !ok {
+			lineByKey[f.key] = f.line
 			v.fields = append(v.fields, f)
 		}
 	}

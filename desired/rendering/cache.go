@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cacheFormat is part of every key. Change it when the proxy answers differently, or when an entry gets another shape.
+// cacheFormat is part of every cache key. Increment it when the proxy's responses or the format of an entry change.
 const cacheFormat = 1
 
 const (
@@ -40,6 +40,7 @@ type cache struct {
 	pruned   time.Time
 }
 
+// hashOf returns the hexadecimal SHA-256 of the values as JSON, together with cacheFormat.
 func hashOf(values ...any) string {
 	sum := sha256.New()
 	if err := json.NewEncoder(sum).Encode(append(values, cacheFormat)); err != nil {
@@ -48,27 +49,29 @@ func hashOf(values ...any) string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-func (c *cache) path(cluster, name string) string {
+func (c *cache) entryPath(cluster, name string) string {
 	return filepath.Join(c.dir, hashOf(cluster)[:32]+"-"+name+".json")
 }
 
+// read returns an entry's content, or nil if it is missing.
 func (c *cache) read(cluster, name string) []byte {
-	path := c.path(cluster, name)
+	path := c.entryPath(cluster, name)
 	if c.dir == "" {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.inMemory[path]
 	}
 	data, _ := os.ReadFile(path)
-	_ = unix.Utimes(path, nil) // see prune
+	_ = unix.Utimes(path, nil) // mark the entry as used, so that prune keeps it
 	return data
 }
 
-// load reports whether the entry exists and is whole: a power loss can leave half a file.
+// load decodes an entry, and reports whether it exists and is valid JSON. A power loss can leave a partial file.
 func (c *cache) load(cluster, name string, into any) bool {
 	return json.Unmarshal(c.read(cluster, name), into) == nil
 }
 
+// save stores value as JSON. It replaces the file atomically, and skips the write if the content is unchanged.
 func (c *cache) save(cluster, name string, value any) {
 	data, err := json.Marshal(value)
 	if err != nil || bytes.Equal(data, c.read(cluster, name)) {
@@ -80,7 +83,7 @@ func (c *cache) save(cluster, name string, value any) {
 		if c.inMemory == nil || len(c.inMemory) >= maxInMemory {
 			c.inMemory = map[string][]byte{}
 		}
-		c.inMemory[c.path(cluster, name)] = data
+		c.inMemory[c.entryPath(cluster, name)] = data
 		return
 	}
 	_ = os.MkdirAll(c.dir, 0o700)
@@ -89,17 +92,18 @@ func (c *cache) save(cluster, name string, value any) {
 		return
 	}
 	_, err = file.Write(data)
-	if errors.Join(err, file.Close()) != nil || os.Rename(file.Name(), c.path(cluster, name)) != nil {
+	if errors.Join(err, file.Close()) != nil || os.Rename(file.Name(), c.entryPath(cluster, name)) != nil {
 		_ = os.Remove(file.Name())
 	}
 }
 
-// lock waits until no other goroutine or process is producing the entry.
+// lock takes a file lock for the entry, so that only one goroutine or process runs kops for it. It does nothing if the cache is
+// in memory or the lock file cannot be created.
 func (c *cache) lock(cluster, name string) (unlock func()) {
 	if c.dir == "" || os.MkdirAll(c.dir, 0o700) != nil {
 		return func() {}
 	}
-	path := c.path(cluster, name) + ".lock"
+	path := c.entryPath(cluster, name) + ".lock"
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDONLY, 0o600)
 	if err != nil {
 		return func() {}
@@ -108,12 +112,13 @@ func (c *cache) lock(cluster, name string) (unlock func()) {
 		continue
 	}
 	return func() {
-		_ = os.Remove(path) // at worst, two run kops at once
+		_ = os.Remove(path) // racy, but at worst two callers run kops at once
 		_ = file.Close()
 	}
 }
 
-// prune removes the entries that have not been used lately. It lists those of all clusters, so it does that once an hour.
+// prune removes the entries that have been unused for cacheLifetime. It lists the entries of all clusters, so it runs at most
+// hourly.
 func (c *cache) prune() {
 	c.mu.Lock()
 	due := c.dir != "" && time.Since(c.pruned) > time.Hour
@@ -121,7 +126,7 @@ func (c *cache) prune() {
 		c.pruned = time.Now()
 	}
 	c.mu.Unlock()
-	// The file system's clock dates the entries, and may differ from this process's. The caller has just written to the directory.
+	// The file system's clock may differ from this process's. The caller has just written to the directory, so its mtime is "now".
 	dir, err := os.Stat(c.dir)
 	if !due || err != nil {
 		return
@@ -151,7 +156,7 @@ func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key 
 		return output, nil
 	}
 	output, err := run()
-	// An error that names no field may be one of this host, such as a lack of memory.
+	// Do not cache a problem that names no field. It may be caused by this host, for example by a lack of memory.
 	if err == nil && !slices.ContainsFunc(output.problems(), func(p Problem) bool { return p.Path == "" }) {
 		j.cache.save(cluster, name, output)
 		j.cache.prune()
@@ -159,7 +164,7 @@ func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key 
 	return output, err
 }
 
-// IsCached reports whether these manifests have been rendered or imported here for the cluster with this configBase.
+// IsCached reports whether the cache has a rendering of these manifests for the cluster with this configBase.
 func (r *Renderer) IsCached(configBase string, manifests []string) bool {
 	return len(r.cache.read(normalizeURL(configBase), factsEntry(manifests))) > 0
 }
@@ -168,10 +173,11 @@ func (r *Renderer) IsCached(configBase string, manifests []string) bool {
 func (r *Renderer) usedEntries(configBase string, manifests []string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.used[hashOf(normalizeURL(configBase), manifests)]
+	return r.entriesByManifests[hashOf(normalizeURL(configBase), manifests)]
 }
 
-// Revision identifies kops's output in what [Renderer.Export] returns. It is empty if there is nothing to export.
+// Revision returns an identifier for the kops output that [Renderer.Export] would return. It is empty if there is nothing to
+// export.
 func (r *Renderer) Revision(configBase string, manifests []string) string {
 	if entries := r.usedEntries(configBase, manifests); len(entries) > 0 {
 		return hashOf(entries)
@@ -195,9 +201,9 @@ func (r *Renderer) Export(configBase string, manifests []string) ([]byte, error)
 	return archive.Bytes(), err
 }
 
-var entryName = regexp.MustCompile(`^[a-z]+(-[0-9a-f]{64})?$`)
+var entryNamePattern = regexp.MustCompile(`^[a-z]+(-[0-9a-f]{64})?$`)
 
-// maxExportedEntries is above what one rendering uses: two for the manifests, one for the update, and two for the facts.
+// maxExportedEntries is more than one rendering uses: two for the manifests, one for the update, and two for the facts.
 const maxExportedEntries = 8
 
 // Import adds what [Renderer.Export] returned to the cache of the cluster with this configBase.
@@ -211,7 +217,7 @@ func (r *Renderer) Import(configBase string, archive []byte) error {
 		return err
 	}
 	for name, data := range entries {
-		if !entryName.MatchString(name) || len(entries) > maxExportedEntries {
+		if !entryNamePattern.MatchString(name) || len(entries) > maxExportedEntries {
 			return errors.New("it is not an export of kops's output")
 		}
 		r.cache.save(normalizeURL(configBase), name, data)

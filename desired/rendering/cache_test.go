@@ -11,7 +11,7 @@ import (
 func TestEntriesExpireByTheClockOfTheFileSystem(t *testing.T) {
 	c := &cache{dir: t.TempDir()}
 	c.save("cluster", "unused", "output")
-	if err := os.Chtimes(c.path("cluster", "unused"), time.Time{}, time.Now().Add(-cacheLifetime-time.Hour)); err != nil {
+	if err := os.Chtimes(c.entryPath("cluster", "unused"), time.Time{}, time.Now().Add(-cacheLifetime-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	c.save("cluster", "recent", "output")

@@ -12,19 +12,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// collectResult converts kops's output.
-func (j *job) collectResult(ctx context.Context, c created, output updateOutput) (Result, error) {
+// collectResult converts the output of `kops create` and `kops update` to a Result. A sketch gets only the topology.
+func (j *job) collectResult(ctx context.Context, created createOutput, output updateOutput) (Result, error) {
 	groups := map[string]string{}
-	for path, text := range c.Files {
-		if name, is := strings.CutPrefix(path, groupsFolder); is {
+	for path, text := range created.Files {
+		if name, isGroup := strings.CutPrefix(path, groupsFolder); isGroup {
 			groups[name] = text
 		}
 	}
-	manifests, err := terraform.ParseManifests(c.Files[clusterFile], groups)
+	manifests, err := terraform.ParseManifests(created.Files[clusterFile], groups)
 	if err != nil {
 		return Result{}, err
 	}
-	files, err := substitute(output.Files, j.substitutions())
+	files, err := replacePlaceholders(output.Files, j.placeholderPairs())
 	if err != nil {
 		return Result{}, err
 	}
@@ -36,7 +36,7 @@ func (j *job) collectResult(ctx context.Context, c created, output updateOutput)
 	if j.request.Sketch {
 		return result, nil
 	}
-	if result.Files, err = j.manifestFiles(ctx, c); err != nil {
+	if result.Files, err = j.manifestFiles(ctx, created); err != nil {
 		return Result{}, err
 	}
 	j.collectFiles(&result, converted)
@@ -44,18 +44,20 @@ func (j *job) collectResult(ctx context.Context, c created, output updateOutput)
 	return result, err
 }
 
-// collectFiles gives each group its own files. Karpenter's groups have no launch template, and their files move with its addon.
+// collectFiles adds the state store files to the result, and moves each group's own files to its Group. Karpenter's groups have
+// no launch template, so their files stay in Result.Files and are written together with its addon.
 func (j *job) collectFiles(result *Result, converted terraform.Output) {
 	result.Groups = map[string]Group{}
 	result.Public = map[string]bool{}
 	for _, o := range converted.Objects {
 		path := strings.TrimPrefix(o.URL, j.documents.configBase+"/")
-		if result.Files[path] = o.Content; o.Public {
+		result.Files[path] = o.Content
+		if o.Public {
 			result.Public[path] = true
 		}
 	}
 	if spec := parseObject(result.Files[specFile]); spec != nil && j.request.Store[clusterFile] != "" {
-		copyHistory(spec.field("metadata"), parseObject(result.Files[clusterFile]).field("metadata"))
+		copyStoreMetadata(spec.mapField("metadata"), parseObject(result.Files[clusterFile]).mapField("metadata"))
 		result.Files[specFile] = spec.String()
 	}
 	for _, template := range topology.Of[topology.LaunchTemplate](result.Topology) {
@@ -73,12 +75,13 @@ func isGroupFile(file, group string) bool {
 	if strings.HasPrefix(file, "igconfig/") {
 		return path.Base(path.Dir(file)) == group
 	}
-	member, is := strings.CutPrefix(file, "manifests/etcd/")
+	member, isEtcdManifest := strings.CutPrefix(file, "manifests/etcd/")
 	_, owner, _ := strings.Cut(strings.TrimSuffix(member, ".yaml"), "-")
-	return is && owner == group
+	return isEtcdManifest && owner == group
 }
 
-// collectSecrets lists the secrets, and says why the result is not final if something that kops needed was made up.
+// collectSecrets sets the result's Secrets and Unseen. It sets Pending if a keyset, the encryption config or the API load
+// balancer is still missing, so that kops's output is not final.
 func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	known, err := publicKeysets(j.request.Store)
 	if err != nil {
@@ -92,7 +95,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 			pending = append(pending, "the keyset "+name+" is not made yet")
 		}
 	}
-	if j.documents.cluster.field("spec")["encryptionConfig"] == true {
+	if j.documents.cluster.mapField("spec")["encryptionConfig"] == true {
 		result.Secrets = append(result.Secrets, topology.EncryptionConfig)
 		if j.request.Store[topology.EncryptionConfig] == "" {
 			result.Unseen = append(result.Unseen, topology.EncryptionConfig)
@@ -101,10 +104,12 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	}
 	// The certificate of the API servers names the load balancer. An instance that booted without it would have to be replaced.
 	api := "api." + j.documents.cluster.name()
-	_, network := result.Topology.Get(topology.Ref{Kind: topology.KindLoadBalancer, Name: api})
-	_, classic := result.Topology.Get(topology.Ref{Kind: topology.KindClassicELB, Name: api})
-	switch lb := j.request.LoadBalancer; {
-	case (network || classic) && (lb.DNSName == "" || lb.Classic && !classic):
+	_, wantsNLB := result.Topology.Get(topology.Ref{Kind: topology.KindLoadBalancer, Name: api})
+	_, wantsClassic := result.Topology.Get(topology.Ref{Kind: topology.KindClassicELB, Name: api})
+	lb := j.request.LoadBalancer
+	isMissing := lb.DNSName == "" || lb.Classic && !wantsClassic // an existing Classic ELB does not count as the NLB
+	switch {
+	case (wantsNLB || wantsClassic) && isMissing:
 		pending = append(pending, "the load balancer of the API servers is not there yet")
 	case output.NeedsAddresses && len(lb.Addresses) == 0:
 		pending = append(pending, "the load balancer of the API servers has no address yet")

@@ -1,8 +1,8 @@
-// Package rendering answers one question: what would kops make of these manifests, byte for byte?
+// Package rendering runs kops to compute the AWS resources and state store files for a cluster's manifests.
 //
-// A [Request] holds all that the answer depends on. The answer is a [Result]: the resources on AWS, what the instances
-// of each group boot from, and every file of the state store. [Renderer.Render] runs the unmodified kops binary twice, in
-// a sandbox: `kops create -f` to validate and normalize the manifests (manifests.go), and `kops update cluster
-// --target=terraform` (update.go). kops sees no real AWS and no credentials: a proxy answers from the request (proxy.go).
-// What kops wrote is cached, so an unchanged cluster starts no process (cache.go).
+// A [Request] holds every input. A [Result] has the AWS resources, the boot configuration of each instance group, and every file
+// of the state store, byte for byte as kops would write them. [Renderer.Render] runs the unmodified kops binary twice in a
+// sandbox: `kops create -f` validates and normalizes the manifests (manifests.go), and `kops update cluster --target=terraform`
+// produces the output (update.go). kops sees neither AWS nor credentials: a proxy answers its calls from the request (proxy.go).
+// The output is cached, so an unchanged cluster starts no process (cache.go).
 package rendering

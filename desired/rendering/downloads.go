@@ -17,18 +17,19 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 )
 
-// downloads are what kops got from the internet during a run. Its output is valid as long as they stay the same.
+// downloads are the checksums and image digests that kops fetched during a run. Its output is valid while they stay the same.
 type downloads struct {
 	// Checksums are by URL.
 	Checksums map[string]string `json:"checksums,omitempty"`
-	// Digests are by [ImageName]. An empty one means that the image goes by its tag.
+	// Digests are by [ImageName]. An empty digest means that the image is referenced by its tag.
 	Digests map[string]string `json:"digests,omitempty"`
 }
 
-// isCurrent takes a checksum that cannot be fetched for unchanged: published programs do not change.
-func (j *job) isCurrent(ctx context.Context, d downloads) bool {
+// areDownloadsCurrent reports whether all checksums and image digests still have the values in d. A checksum that cannot be
+// fetched counts as unchanged, because published binaries do not change.
+func (j *job) areDownloadsCurrent(ctx context.Context, d downloads) bool {
 	for url, text := range d.Checksums {
-		if now, err := j.fetchChecksum(ctx, url); err == nil && now != text {
+		if current, err := j.fetchChecksum(ctx, url); err == nil && current != text {
 			return false
 		}
 	}
@@ -40,19 +41,20 @@ func (j *job) isCurrent(ctx context.Context, d downloads) bool {
 	return true
 }
 
-// maxDownloads is per run and kind. A cluster has some thirty images, and kops fetches some ten checksums.
+// maxDownloads limits the images, and separately the checksums, of one run. A cluster has about thirty images and ten checksums.
 const maxDownloads = 200
 
+// serveDownload answers an unsigned request, which is for an image digest, a checksum or the channel.
 func (p *proxy) serveDownload(w http.ResponseWriter, r *http.Request) {
 	url := "https://" + r.Host + r.URL.Path
 	if r.TLS == nil {
 		url = "http://" + r.Host + r.URL.Path
 	}
 	repository, tag, isImage := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v2/"), "/manifests/")
-	switch d := p.recorded().Downloads; {
+	switch d := p.recordedOutput().Downloads; {
 	case len(d.Checksums) > maxDownloads || len(d.Digests) > maxDownloads:
-		p.fail(w, fmt.Errorf("kops asks for more than %d images or checksums", maxDownloads))
-	case r.URL.Path == "/v2/":
+		p.abortKops(w, fmt.Errorf("kops asks for more than %d images or checksums", maxDownloads))
+	case r.URL.Path == "/v2/": // a registry client's ping, which needs only status 200
 	case isImage:
 		p.serveDigest(w, r, r.Host+"/"+repository+":"+tag)
 	case !strings.Contains(r.URL.Path, ".sha256"):
@@ -73,8 +75,8 @@ type failedDownload struct {
 	err       error
 }
 
-// serveChecksum lets kops go on to the next suffix or mirror if a checksum cannot be fetched. It answers 403 then, because
-// kops sleeps and retries after a 404.
+// serveChecksum fetches a checksum for kops, and records it. If the fetch fails, it responds with 403, so that kops tries the
+// next suffix or mirror. After a 404, kops would sleep and retry.
 func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string) {
 	if p.hasFailedBefore(r.Host, url) {
 		w.WriteHeader(http.StatusForbidden)
@@ -92,7 +94,8 @@ func (p *proxy) serveChecksum(w http.ResponseWriter, r *http.Request, url string
 	fmt.Fprint(w, text)
 }
 
-// hasFailedBefore also spares a host that does not answer a second timeout.
+// hasFailedBefore reports whether a download should be skipped: this URL has failed, its host was unreachable, or too many
+// downloads have failed. That avoids a second timeout for the same host.
 func (p *proxy) hasFailedBefore(host, url string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,7 +105,7 @@ func (p *proxy) hasFailedBefore(host, url string) bool {
 	})
 }
 
-// firstFailedDownload is nil if none has failed.
+// firstFailedDownload returns the error of the first checksum that could not be fetched, or nil.
 func (p *proxy) firstFailedDownload() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -113,10 +116,10 @@ func (p *proxy) firstFailedDownload() error {
 	return fmt.Errorf("kops %s needs %s: %w", p.job.kops.Version, first.url, first.err)
 }
 
-// serveDigest speaks as much of a registry as the lookup of a digest needs.
+// serveDigest answers a container registry's HEAD request for an image manifest, and records the digest.
 func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string) {
 	digest := p.job.resolvePins(r.Context(), []string{image})[image].Digest
-	p.record(func(o *updateOutput) { o.Downloads.Digests[image] = digest })
+	p.updateRecorded(func(o *updateOutput) { o.Downloads.Digests[image] = digest })
 	if digest == "" || r.Method != http.MethodHead {
 		w.WriteHeader(http.StatusNotFound)
 		return
@@ -126,13 +129,14 @@ func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string
 	w.Header().Set("Content-Length", "1")
 }
 
-// resolvePins asks the registries only for images that the request does not know.
+// resolvePins returns a pin for each image. It queries the registries only for images that are not in [Request.Digests].
 func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 	pins := map[string]Pin{}
 	var unknown []string
 	for _, image := range images {
 		digest, known := j.request.Digests[image]
-		if pins[image] = (Pin{Digest: digest}); !known {
+		pins[image] = Pin{Digest: digest}
+		if !known {
 			unknown = append(unknown, image)
 		}
 	}
@@ -142,7 +146,7 @@ func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 	return pins
 }
 
-// fetchChecksum caches for ever.
+// fetchChecksum returns the checksum at a URL from memory, the cache or the network. Checksums never expire.
 func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 	r := j.Renderer
 	url = strings.Replace(url, mirrorPlaceholder, j.loopbackMirror(), 1)
@@ -152,7 +156,8 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 	if known {
 		return text, nil
 	}
-	if name := "checksum-" + hashOf(r.config.Region, url); !r.cache.load("", name, &text) || !checksum.MatchString(text) {
+	name := "checksum-" + hashOf(r.config.Region, url)
+	if !r.cache.load("", name, &text) || !checksumPattern.MatchString(text) {
 		if r.config.Checksum == nil {
 			return "", errors.New("nothing is downloaded here")
 		}
@@ -160,7 +165,7 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if text = strings.TrimSpace(fetched); !checksum.MatchString(text) {
+		if text = strings.TrimSpace(fetched); !checksumPattern.MatchString(text) {
 			return "", errors.New("the response is not a checksum; check whether a proxy intercepts requests to that host")
 		}
 		r.cache.save("", name, text)
@@ -171,27 +176,27 @@ func (j *job) fetchChecksum(ctx context.Context, url string) (string, error) {
 	return text, nil
 }
 
-// emptyChannel recommends nothing. The manifests say which versions they want.
+// emptyChannel is a kops channel without recommendations, so that only the manifests determine versions.
 const emptyChannel = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Channel", "spec": {}}`
 
-// channelLifetime is how long a channel is used before it is fetched again. kops's changes about once a month.
+// channelLifetime is how long a channel is used before it is fetched again. The kops channel changes about once a month.
 const channelLifetime = time.Hour
 
 type fetchedChannel struct {
-	text string
-	at   time.Time
+	text      string
+	fetchedAt time.Time
 }
 
-// channelImages is a channel with only the images that the cluster's channel recommends for it. It is empty if every group names its
-// image, so that most clusters do not depend on the channel.
+// channelImages returns a channel document with only the images that the cluster's channel recommends for its Kubernetes
+// version. It returns "" if every group names its image, so that most clusters do not depend on the channel.
 func (j *job) channelImages(ctx context.Context) (string, error) {
-	if !slices.ContainsFunc(j.documents.groups, func(g object) bool { return g.field("spec").text("image") == "" }) {
+	if !slices.ContainsFunc(j.documents.groups, func(g object) bool { return g.mapField("spec").stringField("image") == "" }) {
 		return "", nil
 	}
-	spec := j.documents.cluster.field("spec")
+	spec := j.documents.cluster.mapField("spec")
 	recommend := func(architecture, _ string) string { return "channel/default-image-" + architecture }
 	if j.config.Channel != nil {
-		loaded, err := channel.Fetch(j.fetchChannel).Load(ctx, spec.text("channel"))
+		loaded, err := channel.Fetch(j.fetchChannel).Load(ctx, spec.stringField("channel"))
 		if err != nil {
 			return "", fmt.Errorf("a group has no spec.image, and kops's default is unknown: %w", err)
 		}
@@ -199,7 +204,7 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 	}
 	var images []map[string]string
 	for _, architecture := range []string{"amd64", "arm64"} {
-		if name := recommend(architecture, spec.text("kubernetesVersion")); name != "" {
+		if name := recommend(architecture, spec.stringField("kubernetesVersion")); name != "" {
 			images = append(images, map[string]string{"providerID": "aws", "architectureID": architecture, "name": name})
 		}
 	}
@@ -207,12 +212,13 @@ func (j *job) channelImages(ctx context.Context) (string, error) {
 	return string(text), err
 }
 
-// fetchChannel falls back to the last text that it has seen.
+// fetchChannel returns the channel at a URL, and fetches it at most once per channelLifetime. If the fetch fails, it falls back
+// to the cached copy.
 func (r *Renderer) fetchChannel(ctx context.Context, url string) (string, error) {
 	r.mu.Lock()
 	known := r.channels[url]
 	r.mu.Unlock()
-	if known.text != "" && time.Since(known.at) < channelLifetime {
+	if known.text != "" && time.Since(known.fetchedAt) < channelLifetime {
 		return known.text, nil
 	}
 	name := "channel-" + hashOf(r.config.Region, url)

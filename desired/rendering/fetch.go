@@ -12,48 +12,49 @@ import (
 	"time"
 )
 
-// Fetch reads a short text from the internet.
+// Fetch downloads a short text from a URL.
 type Fetch func(ctx context.Context, url string) (string, error)
 
-// publishers are the hosts that the projects of kops and Kubernetes publish their programs on. A manifest can
-// name any other; such a host is only asked if the operator of this service allows it.
-var publishers = []string{"artifacts.k8s.io", "dl.k8s.io", "github.com", "storage.googleapis.com"}
+// defaultChecksumHosts are the hosts on which kops and Kubernetes publish their binaries. A manifest can name any other host,
+// but Quorate contacts it only if the operator allows it.
+var defaultChecksumHosts = []string{"artifacts.k8s.io", "dl.k8s.io", "github.com", "storage.googleapis.com"}
 
 const (
-	// fetchLimit bounds the wait for a checksum.
-	fetchLimit = 20 * time.Second
-	// textLimit is far above a checksum.
-	textLimit = 4 << 10
+	// fetchTimeout limits the download of one checksum.
+	fetchTimeout = 20 * time.Second
+	// maxChecksumBytes is far more than a checksum file needs.
+	maxChecksumBytes = 4 << 10
 )
 
-// Published is the folder below which a region that is not AWS's may have what others publish, by host and path:
-// `quorate sim` does, and needs no internet.
+// Published is the URL path below which a simulated region mirrors published files, as HOST/PATH. `quorate sim` uses it to work
+// offline.
 const Published = "/_published/"
 
-var checksum = regexp.MustCompile(`^[0-9a-f]{64}\b`)
+var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 
-// Checksums fetches the checksums of published programs, from kops's and Kubernetes's own hosts and from those
-// that are named besides. Nothing else is fetched: manifests are untrusted input. A region with an address of its own
-// is asked first.
-func Checksums(region string, others ...string) Fetch {
-	allowed := slices.Concat(others, publishers)
-	client := http.Client{Timeout: fetchLimit}
+// Checksums returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and Kubernetes and
+// extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If region is the endpoint of a simulated
+// region, its mirror is tried first.
+func Checksums(region string, extraHosts ...string) Fetch {
+	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
+	client := http.Client{Timeout: fetchTimeout}
 	return func(ctx context.Context, address string) (string, error) {
 		u, err := url.Parse(address)
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
 			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others", address, strings.Join(allowed, ", "))
 		}
 		if region != "" && !strings.HasPrefix(u.Path, Published) {
-			text, err := get(ctx, client, strings.TrimRight(region, "/")+Published+u.Host+u.Path)
-			if err == nil && checksum.MatchString(text) {
+			text, err := httpGet(ctx, client, strings.TrimRight(region, "/")+Published+u.Host+u.Path)
+			if err == nil && checksumPattern.MatchString(text) {
 				return text, nil
 			}
 		}
-		return get(ctx, client, address)
+		return httpGet(ctx, client, address)
 	}
 }
 
-func get(ctx context.Context, client http.Client, address string) (string, error) {
+// httpGet returns up to maxChecksumBytes of the response body. Any status other than 200 is an error.
+func httpGet(ctx context.Context, client http.Client, address string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return "", err
@@ -66,6 +67,6 @@ func get(ctx context.Context, client http.Client, address string) (string, error
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("fetch %s: %s", address, response.Status)
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, textLimit))
+	text, err := io.ReadAll(io.LimitReader(response.Body, maxChecksumBytes))
 	return string(text), err
 }

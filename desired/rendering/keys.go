@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// Keys has kops generate the keysets and secrets that request.Make names, and returns their content by path. They reach neither
-// the disk nor the cache. The request is a sketch, whose store has none of them.
+// Keys runs kops to generate the keysets and secrets in request.Make, and returns their content by path. They are never written
+// to disk or cached. The request must be a sketch whose Store has none of them.
 func (r *Renderer) Keys(ctx context.Context, version string, request Request) (map[string]string, error) {
 	j, err := r.newJob(ctx, version, request)
 	if err != nil {
@@ -25,41 +25,42 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 	if err != nil {
 		return nil, err
 	}
-	c, err := j.createManifests(ctx, j.documents)
+	created, err := j.createManifests(ctx, j.documents)
 	if err != nil {
 		return nil, err
 	}
-	in, problems, err := j.newUpdateInput(c, images)
-	if problems = append(problems, c.Problems...); err == nil && len(problems) > 0 {
+	in, problems, err := j.newUpdateInput(created, images)
+	problems = append(problems, created.Problems...)
+	if err == nil && len(problems) > 0 {
 		err = errors.New(problems[0].Message)
 	}
 	if err != nil {
 		return nil, err
 	}
-	// kops generates what the store lacks whenever it updates a cluster. Most of that time goes to the groups, so it is given one.
+	// kops update generates the keys that the store lacks. It spends most of its time on the groups, so limit it to one.
 	p := j.newProxy(in.Facts, in.Files)
 	if _, err := j.runUpdate(ctx, p, "--instance-group="+j.documents.firstControlPlane().name()); err != nil {
 		return nil, fmt.Errorf("generate keys: %w", err)
 	}
-	made := p.writtenFiles()
-	maps.DeleteFunc(made, func(path, _ string) bool { return !slices.Contains(request.Make, path) })
-	return made, nil
+	generated := p.writtenFiles()
+	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Make, path) })
+	return generated, nil
 }
 
-// RotationSteps are those of a rotation, in their order: a new key pair is trusted, then it signs, then the old ones are no longer trusted.
+// RotationSteps are the steps of a key rotation, in order: trust a new key pair, sign with it, and distrust the old ones.
 var RotationSteps = []string{"add", "promote", "distrust"}
 
-// A Rotation is one of [RotationSteps] for keysets: their documents with the private keys, by name.
+// A Rotation applies one of [RotationSteps] to keysets. Keysets has their documents, including the private keys, by name.
 type Rotation struct {
 	Step    string
 	Keysets map[string]string
 }
 
-// rotationCluster is the least that kops's keypair commands need.
+// rotationCluster is the minimal Cluster manifest that kops's keypair commands accept.
 const rotationCluster = `{"apiVersion": "kops.k8s.io/v1alpha2", "kind": "Cluster", "metadata": {"name": "keys.invalid"}, "spec": {"cloudProvider": "aws"}}`
 
-// Rotate runs `kops create keypair`, `kops promote keypair` or `kops distrust keypair`, and returns the new documents of the keysets
-// that had not taken the step yet. They reach neither the disk nor the cache.
+// Rotate runs `kops create keypair`, `kops promote keypair` or `kops distrust keypair` for each keyset. It returns the new
+// documents by name, and leaves out keysets that have already completed the step. They are never written to disk or cached.
 func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation) (map[string]string, error) {
 	j, err := r.newJob(ctx, version, Request{Manifests: []string{rotationCluster}})
 	if err != nil {
@@ -80,7 +81,7 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 		if err != nil {
 			return nil, err
 		}
-		err = errors.Join(p.run(ctx, w, verb, "keypair", name, "--name="+j.documents.cluster.name()), w.Close())
+		err = errors.Join(p.runKops(ctx, w, verb, "keypair", name, "--name="+j.documents.cluster.name()), w.Close())
 		if _, failed := errors.AsType[kopsbin.ExitError](err); failed { // its message may quote a key
 			return nil, fmt.Errorf("kops %s keypair %s failed; run it by hand to see why", verb, name)
 		} else if err != nil {
@@ -97,6 +98,7 @@ func (r *Renderer) Rotate(ctx context.Context, version string, rotation Rotation
 func (k keyset) hasStagedKey() bool {
 	return slices.ContainsFunc(k.Spec.Keys, func(key keypair) bool {
 		newer := cmp.Or(len(key.ID)-len(k.Spec.PrimaryID), strings.Compare(key.ID, k.Spec.PrimaryID)) > 0 // ids are decimal numbers
-		return newer && k.Spec.PrimaryID != "" && key.Distrusted == "" && len(key.Private) > 0
+		canSign := key.Distrusted == "" && len(key.Private) > 0
+		return newer && k.Spec.PrimaryID != "" && canSign
 	})
 }

@@ -39,15 +39,15 @@ type keypair struct {
 	Private    []byte `json:"privateMaterial,omitempty"`
 }
 
-const serviceAccount = "service-account"
+const serviceAccountKeyset = "service-account"
 
 func keysetPath(name string) string { return "pki/private/" + name + "/keyset.yaml" }
 
-// placeholderKey stands for every private key. kops insists on one, renders only certificates, and does not check that they
-// match. It is constant, so that the output can be cached, and it is the key of no certificate.
+// placeholderKey replaces every private key. kops requires a key, but renders only certificates and does not check that they
+// match it. The key is constant, so that the output can be cached. No certificate is issued for it.
 var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
-// formatKeyset adds the placeholder key to each key pair.
+// formatKeyset returns a Keyset document as JSON, with placeholderKey as the private key of each key pair.
 func formatKeyset(name, primary string, keys []keypair) (string, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(placeholderKey)
 	if err != nil {
@@ -65,12 +65,13 @@ func formatKeyset(name, primary string, keys []keypair) (string, error) {
 	return string(text), err
 }
 
+// formatSecret returns data in the format of kops's secret store.
 func formatSecret(data string) string {
 	text, _ := json.Marshal(struct{ Data []byte }{[]byte(data)}) // it cannot fail
 	return string(text)
 }
 
-// newCertificate wraps a public key in a certificate that kops takes for a CA's.
+// newCertificate wraps a public key in a PEM certificate that kops accepts as a CA certificate.
 func newCertificate(name string, publicKey any) ([]byte, error) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Unix(0, 0), NotAfter: time.Unix(0, 0),
@@ -80,8 +81,8 @@ func newCertificate(name string, publicKey any) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
 }
 
-// placeholderKeyset stands for one that does not exist yet, which kops would spend time generating. Its certificate has expired, and
-// its public key is a hash, so that no private key is known for it.
+// placeholderKeyset returns a substitute for a keyset that does not exist yet, which kops would otherwise spend time generating.
+// Its certificate is expired, and its public key is a hash, so that no private key is known for it.
 func placeholderKeyset(name string) (string, error) {
 	publicKey := sha256.Sum256([]byte(name))
 	certificate, err := newCertificate(name, ed25519.PublicKey(publicKey[:]))
@@ -91,8 +92,8 @@ func placeholderKeyset(name string) (string, error) {
 	return formatKeyset(name, "1", []keypair{{ID: "1", Public: certificate}})
 }
 
-// publicKeysets builds the keysets whose certificates [Request.Store] has, by path. Published ones take precedence over the nodeup
-// configuration, which lags during a rotation.
+// publicKeysets returns a Keyset document for each keyset whose certificates are in [Request.Store], by path. Published keysets
+// take precedence over the nodeup configuration, which lags behind during a rotation.
 func publicKeysets(store map[string]string) (map[string]string, error) {
 	keysets, err := keysetsInNodeupConfig(store)
 	if err != nil {
@@ -114,7 +115,8 @@ func publicKeysets(store map[string]string) (map[string]string, error) {
 	return keysets, nil
 }
 
-// keysetsInNodeupConfig reads that of any control-plane group: all have the same certificates.
+// keysetsInNodeupConfig builds Keyset documents, by path, from the certificates in a control-plane group's nodeup configuration.
+// All control-plane groups have the same certificates.
 func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	var config struct {
 		CAs, KeypairIDs map[string]string
@@ -130,7 +132,7 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	keysets := map[string]string{}
 	for name, primary := range config.KeypairIDs {
 		bundle := config.CAs[name]
-		if name == serviceAccount {
+		if name == serviceAccountKeyset {
 			bundle = cmp.Or(config.APIServerConfig.ServiceAccountPublicKeys, bundle)
 		}
 		keys, err := parseBundle(bundle, primary)
@@ -144,8 +146,9 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	return keysets, nil
 }
 
-// parseBundle reads certificates or public keys. kops renders only their order and the primary's id, so the ids count up to that
-// one. Serial numbers would not do: an imported certificate can have another id.
+// parseBundle converts PEM certificates or public keys to key pairs. kops renders only their order and the primary's ID, so the
+// IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have another
+// ID. It returns nil if primary is not a number.
 func parseBundle(bundle, primary string) (keys []keypair, err error) {
 	id, isNumber := new(big.Int).SetString(primary, 10)
 	if !isNumber {
@@ -154,8 +157,8 @@ func parseBundle(bundle, primary string) (keys []keypair, err error) {
 	for block, rest := pem.Decode([]byte(bundle)); block != nil; block, rest = pem.Decode(rest) {
 		following := big.NewInt(int64(strings.Count(string(rest), "-----BEGIN")))
 		key := keypair{ID: new(big.Int).Sub(id, following).String(), Public: pem.EncodeToMemory(block)}
-		if publicKey, notOne := x509.ParsePKIXPublicKey(block.Bytes); notOne == nil {
-			if key.Public, err = newCertificate(serviceAccount, publicKey); err != nil {
+		if publicKey, parseErr := x509.ParsePKIXPublicKey(block.Bytes); parseErr == nil {
+			if key.Public, err = newCertificate(serviceAccountKeyset, publicKey); err != nil {
 				return nil, err
 			}
 		}

@@ -27,22 +27,24 @@ const (
 	specFile     = "cluster-completed.spec"
 )
 
-// registry is the state store that kops is given. It reads manifests from there, and everything else from the configBase.
-const registry = "s3://" + placeholder
+// placeholderStateStore is KOPS_STATE_STORE for kops. kops reads the manifests from there, and everything else from the
+// configBase.
+const placeholderStateStore = "s3://" + placeholder
 
 const clusterLabel = "kops.k8s.io/cluster"
 
 // An object is a YAML document.
 type object map[string]any
 
-// parseObject returns nil for a text that is no mapping. Numbers keep their digits.
+// parseObject parses YAML, and returns nil if the text is not a mapping. Numbers stay json.Number, so that their digits are
+// kept.
 func parseObject(text string) (o object) {
 	_ = yaml.Unmarshal([]byte(text), &o, func(d *json.Decoder) *json.Decoder { d.UseNumber(); return d })
 	return o
 }
 
-// field returns a nested mapping, which it creates if it is missing.
-func (o object) field(name string) object {
+// mapField returns a nested mapping. If the mapping is missing, it is added to o.
+func (o object) mapField(name string) object {
 	child, exists := o[name].(map[string]any)
 	if !exists {
 		child = map[string]any{}
@@ -53,12 +55,12 @@ func (o object) field(name string) object {
 	return child
 }
 
-func (o object) text(name string) string {
+func (o object) stringField(name string) string {
 	text, _ := o[name].(string)
 	return text
 }
 
-func (o object) name() string { return o.field("metadata").text("name") }
+func (o object) name() string { return o.mapField("metadata").stringField("name") }
 
 // String formats the document as kops does.
 func (o object) String() string {
@@ -73,15 +75,17 @@ type documents struct {
 	// others are SSHCredentials, and objects that kops installs as addons.
 	others []object
 
-	configBase string
-	elsewhere  map[string]string // see [topology.StoreURL]
+	configBase     string
+	externalStores map[string]string // URLs of a separate keyStore and secretStore; see [topology.StoreURL]
 }
 
-// normalizeURL puts a store in memory, which kops's own examples have and its binary cannot use, into S3.
+// normalizeURL removes trailing slashes, and turns memfs:// into s3://. kops's own examples use memfs://, but its binary cannot.
 func normalizeURL(url string) string {
 	return strings.TrimRight(strings.Replace(url, "memfs://", "s3://", 1), "/")
 }
 
+// parseDocuments sorts the request's manifests by kind. It sets the Cluster's configBase, and labels the other kops objects with
+// the cluster's name.
 func parseDocuments(r Request) (d documents, err error) {
 	for _, text := range r.Manifests {
 		if r.Sketch {
@@ -89,7 +93,7 @@ func parseDocuments(r Request) (d documents, err error) {
 		}
 		switch o := parseObject(text); {
 		case o == nil:
-		case !strings.HasPrefix(o.text("apiVersion"), "kops") || o["kind"] != "Cluster" && o["kind"] != "InstanceGroup":
+		case !strings.HasPrefix(o.stringField("apiVersion"), "kops") || o["kind"] != "Cluster" && o["kind"] != "InstanceGroup":
 			d.others = append(d.others, o)
 		case o["kind"] == "Cluster":
 			d.cluster = o
@@ -100,67 +104,68 @@ func parseDocuments(r Request) (d documents, err error) {
 	if d.cluster == nil {
 		return d, errors.New("no manifest is of a Cluster")
 	}
-	spec := d.cluster.field("spec")
-	spec["configBase"] = cmp.Or(spec.text("configBase"), cmp.Or(normalizeURL(r.StateStore), registry)+"/"+d.cluster.name())
-	if !strings.HasPrefix(spec.text("configBase"), "s3://") {
+	spec := d.cluster.mapField("spec")
+	spec["configBase"] = cmp.Or(spec.stringField("configBase"), cmp.Or(normalizeURL(r.StateStore), placeholderStateStore)+"/"+d.cluster.name())
+	if !strings.HasPrefix(spec.stringField("configBase"), "s3://") {
 		return d, fmt.Errorf("the state store is %s, and only s3:// can be read by the instances of a cluster on AWS", spec["configBase"])
 	}
-	d.configBase = normalizeURL(spec.text("configBase"))
-	d.elsewhere = map[string]string{"pki": normalizeURL(spec.text("keyStore")), "secrets": normalizeURL(spec.text("secretStore"))}
+	d.configBase = normalizeURL(spec.stringField("configBase"))
+	d.externalStores = map[string]string{"pki": normalizeURL(spec.stringField("keyStore")), "secrets": normalizeURL(spec.stringField("secretStore"))}
 	for _, o := range slices.Concat(d.groups, d.others) {
-		if strings.HasPrefix(o.text("apiVersion"), "kops") {
-			o.field("metadata").field("labels")[clusterLabel] = d.cluster.name()
+		if strings.HasPrefix(o.stringField("apiVersion"), "kops") {
+			o.mapField("metadata").mapField("labels")[clusterLabel] = d.cluster.name()
 		}
 	}
 	return d, nil
 }
 
 func (d documents) hasRole(role string) bool {
-	return slices.ContainsFunc(d.groups, func(g object) bool { return g.field("spec").text("role") == role })
+	return slices.ContainsFunc(d.groups, func(g object) bool { return g.mapField("spec").stringField("role") == role })
 }
 
-// urlOf is where kops reads a path below the cluster's folder.
+// urlOf returns the S3 URL from which kops reads a path below the cluster's folder.
 func (d documents) urlOf(path string) string {
 	if path == clusterFile || path == addonsFile || strings.HasPrefix(path, groupsFolder) {
-		return registry + "/" + d.cluster.name() + "/" + path
+		return placeholderStateStore + "/" + d.cluster.name() + "/" + path
 	}
-	return topology.StoreURL(d.configBase, d.elsewhere, path)
+	return topology.StoreURL(d.configBase, d.externalStores, path)
 }
 
-// pathOf reverses urlOf. A URL that is somewhere else stays as it is.
+// pathOf is the inverse of urlOf. It returns a URL outside the cluster's stores unchanged.
 func (d documents) pathOf(url string) string {
 	for _, folder := range []string{"pki", "secrets"} {
-		if rest, is := strings.CutPrefix(url, d.elsewhere[folder]+"/"); is && d.elsewhere[folder] != "" {
+		if rest, hasPrefix := strings.CutPrefix(url, d.externalStores[folder]+"/"); hasPrefix && d.externalStores[folder] != "" {
 			return folder + "/" + rest
 		}
 	}
-	return strings.TrimPrefix(strings.TrimPrefix(url, d.configBase+"/"), registry+"/"+d.cluster.name()+"/")
+	return strings.TrimPrefix(strings.TrimPrefix(url, d.configBase+"/"), placeholderStateStore+"/"+d.cluster.name()+"/")
 }
 
-// created is what `kops create -f` writes to an empty state store: the manifests with the values that kops assigns once, such as
-// the ranges of subnets. They have no creation time.
-type created struct {
+// createOutput is what `kops create -f` writes to an empty state store: the manifests with the values that kops assigns once,
+// such as subnet CIDRs. Creation times are removed.
+type createOutput struct {
 	// Files are by their path below the cluster's folder.
 	Files    map[string]string `json:"files,omitempty"`
 	Problems []Problem         `json:"problems,omitempty"`
 }
 
-func (c created) problems() []Problem { return c.Problems }
+func (c createOutput) problems() []Problem { return c.Problems }
 
-func (j *job) createManifests(ctx context.Context, d documents) (created, error) {
+// createManifests returns the output of `kops create -f` for the documents, from the cache if possible.
+func (j *job) createManifests(ctx context.Context, d documents) (createOutput, error) {
 	account := j.request.Account
-	facts := facts{Account: Account{Region: account.Region, Zones: account.Zones}, Network: j.request.Network, Environment: j.environment()}
-	return loadOrRun(j, "create", []any{d.cluster, d.groups, d.others, facts}, nil, func() (created, error) {
-		var c created
-		// kops stops at the first document that is wrong. It is run again without that one, so that all are reported.
+	facts := facts{Account: Account{Region: account.Region, Zones: account.Zones}, Network: j.request.Network, Environment: j.kopsEnvironment()}
+	return loadOrRun(j, "create", []any{d.cluster, d.groups, d.others, facts}, nil, func() (createOutput, error) {
+		var c createOutput
+		// kops stops at the first invalid group. Run it again with the groups after that one, so that all problems are reported.
 		for groups := d.groups; len(c.Problems) < maxProblems; {
 			files, message, err := j.runCreate(ctx, facts, slices.Concat([]object{d.cluster}, groups, d.others))
 			if err != nil || message == "" && len(c.Problems) == 0 {
-				return created{Files: files}, err
+				return createOutput{Files: files}, err
 			}
 			failed := slices.IndexFunc(groups, func(g object) bool { return files[groupsFolder+g.name()] == "" })
 			if files[clusterFile] == "" || failed < 0 {
-				return created{Problems: append(c.Problems, j.parseProblems("", message)...)}, nil
+				return createOutput{Problems: append(c.Problems, j.parseProblems("", message)...)}, nil
 			}
 			c.Problems = append(c.Problems, j.parseProblems(groups[failed].name(), message)...)
 			groups = groups[failed+1:]
@@ -188,8 +193,8 @@ func (j *job) runCreate(ctx context.Context, facts facts, objects []object) (fil
 	if err := w.Write("manifests.yaml", []byte(strings.Join(texts, "\n---\n"))); err != nil {
 		return nil, "", err
 	}
-	err = p.run(ctx, w, "create", "-f", "manifests.yaml")
-	if exit, is := errors.AsType[kopsbin.ExitError](err); is {
+	err = p.runKops(ctx, w, "create", "-f", "manifests.yaml")
+	if exit, exited := errors.AsType[kopsbin.ExitError](err); exited {
 		message = cmp.Or(exit.Message, "kops failed without a message")
 		err = nil
 	}
@@ -197,18 +202,19 @@ func (j *job) runCreate(ctx context.Context, facts facts, objects []object) (fil
 	for path, text := range files {
 		if path == clusterFile || strings.HasPrefix(path, groupsFolder) {
 			o := parseObject(text)
-			delete(o.field("metadata"), "creationTimestamp")
-			delete(o.field("metadata"), "generation")
+			delete(o.mapField("metadata"), "creationTimestamp")
+			delete(o.mapField("metadata"), "generation")
 			files[path] = o.String()
 		}
 	}
 	return files, message, err
 }
 
-// manifestFiles are the manifests as the state store is to have them.
-func (j *job) manifestFiles(ctx context.Context, c created) (map[string]string, error) {
-	files := maps.Clone(c.Files)
-	for path, text := range c.Files {
+// manifestFiles returns the manifests to write to the state store, by path. A manifest keeps the metadata of its stored version,
+// and an unchanged one keeps its exact stored text.
+func (j *job) manifestFiles(ctx context.Context, created createOutput) (map[string]string, error) {
+	files := maps.Clone(created.Files)
+	for path, text := range created.Files {
 		stored, exists := j.request.Store[path]
 		switch {
 		case !exists:
@@ -221,7 +227,8 @@ func (j *job) manifestFiles(ctx context.Context, c created) (map[string]string, 
 			if err != nil {
 				return nil, err
 			}
-			if files[path] = nextRevision(wanted, old, unchanged).String(); files[path] == old.String() {
+			files[path] = mergeStoredMetadata(wanted, old, unchanged).String()
+			if files[path] == old.String() {
 				files[path] = stored
 			}
 		}
@@ -229,11 +236,16 @@ func (j *job) manifestFiles(ctx context.Context, c created) (map[string]string, 
 	return files, nil
 }
 
-// isSameSpec ignores the values that kops assigns to a Cluster. The store lacks them after a `kops replace`, and stays so.
+// isSameSpec reports whether two manifests have the same spec, ignoring the values that kops assigns to a Cluster. After a `kops
+// replace` the stored Cluster lacks those values, and Quorate does not add them.
 func (j *job) isSameSpec(ctx context.Context, wanted, stored object) (bool, error) {
-	if same := reflect.DeepEqual(wanted["spec"], stored["spec"]); same || wanted["kind"] != "Cluster" || !isSubset(stored["spec"], wanted["spec"]) {
-		return same, nil
+	if reflect.DeepEqual(wanted["spec"], stored["spec"]) {
+		return true, nil
 	}
+	if wanted["kind"] != "Cluster" || !isSubset(stored["spec"], wanted["spec"]) {
+		return false, nil
+	}
+	// Let kops assign its values to the stored spec, and compare again.
 	d := j.documents
 	d.cluster = maps.Clone(wanted)
 	d.groups = nil
@@ -243,8 +255,8 @@ func (j *job) isSameSpec(ctx context.Context, wanted, stored object) (bool, erro
 	return reflect.DeepEqual(parseObject(assigned.Files[clusterFile])["spec"], wanted["spec"]), err
 }
 
-// isSubset reports whether whole can be made of part by adding fields and extending strings, which is all that kops's
-// assignments do. It saves a run of kops for most changes.
+// isSubset reports whether whole can be derived from part by adding fields and extending strings. kops's assignments do nothing
+// else, so this check saves a run of kops for most changes.
 func isSubset(part, whole any) bool {
 	switch part := part.(type) {
 	case map[string]any:
@@ -265,15 +277,17 @@ func isSubset(part, whole any) bool {
 	return part == whole
 }
 
-// annotationPrefix begins Quorate's annotations. A store has them if a user gave kops the whole manifest; that is no difference.
+// annotationPrefix is the prefix of Quorate's annotations. The state store has them if a user gave the whole manifest to kops.
+// They do not count as a difference.
 const annotationPrefix = "quorate.dev/"
 
-// nextRevision gives a document what only the store knows: its creation time and generation, and whether it names its cluster,
-// which depends on the command that created it.
-func nextRevision(wanted, stored object, sameSpec bool) object {
-	metadata := wanted.field("metadata")
-	old := stored.field("metadata")
-	copyHistory(metadata, old)
+// mergeStoredMetadata updates wanted with what only the stored version knows, and returns it: the creation time, the generation,
+// and whether it has the cluster label, which depends on the kops command that created it. The generation is incremented unless
+// sameSpec is set.
+func mergeStoredMetadata(wanted, stored object, sameSpec bool) object {
+	metadata := wanted.mapField("metadata")
+	old := stored.mapField("metadata")
+	copyStoreMetadata(metadata, old)
 	if created, has := old["creationTimestamp"]; has { // it may be null
 		metadata["creationTimestamp"] = created
 	}
@@ -286,15 +300,17 @@ func nextRevision(wanted, stored object, sameSpec bool) object {
 	}
 	oldLabels, _ := old["labels"].(map[string]any)
 	if labels, has := metadata["labels"].(map[string]any); has && oldLabels[clusterLabel] == nil && wanted["kind"] != "Cluster" {
-		if delete(labels, clusterLabel); len(labels) == 0 {
+		delete(labels, clusterLabel)
+		if len(labels) == 0 {
 			delete(metadata, "labels")
 		}
 	}
 	return wanted
 }
 
-// copyHistory copies the metadata that kops was not shown, so that its output does not depend on them.
-func copyHistory(to, from object) {
+// copyStoreMetadata copies the creation time, the generation and Quorate's annotations. They are hidden from kops, so that its
+// output does not depend on them.
+func copyStoreMetadata(to, from object) {
 	for _, name := range []string{"creationTimestamp", "generation"} {
 		if from[name] != nil {
 			to[name] = from[name]
@@ -303,7 +319,7 @@ func copyHistory(to, from object) {
 	annotations, _ := from["annotations"].(map[string]any)
 	for name, value := range annotations {
 		if strings.HasPrefix(name, annotationPrefix) {
-			to.field("annotations")[name] = value
+			to.mapField("annotations")[name] = value
 		}
 	}
 }
@@ -311,6 +327,6 @@ func copyHistory(to, from object) {
 // natInstance matches a route to a NAT instance, in a manifest that kops has formatted.
 var natInstance = regexp.MustCompile(`(?m)^([ -]+(?:egress|target): )(i-[0-9a-z]+)$`)
 
-// natInstanceAlias turns a NAT instance into a transit gateway for kops, whose Terraform target fails on a route to an instance.
-// Routes to both are the same but for the id.
+// natInstanceAlias is a prefix that disguises a NAT instance as a transit gateway, because kops's Terraform target fails on a
+// route to an instance. The two routes differ only in the ID.
 const natInstanceAlias = "tgw-" + placeholder + "-"

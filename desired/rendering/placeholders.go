@@ -21,48 +21,51 @@ const (
 	placeholder = "quorate-placeholder"
 	// secretPlaceholder begins the values that are replaced with credentials. A manifest must not contain it.
 	secretPlaceholder = placeholder + "-secret"
-	// s3EndpointHost stands for an S3 that is not AWS's.
+	// s3EndpointHost replaces the host of an S3-compatible endpoint outside AWS.
 	s3EndpointHost = "s3." + secretPlaceholder + ".invalid"
-	// mirrorPlaceholder stands for [job.loopbackMirror].
+	// mirrorPlaceholder replaces [job.loopbackMirror].
 	mirrorPlaceholder = "https://mirror." + placeholder + ".invalid"
-	// channelPlaceholder stands for [job.loopbackChannel].
+	// channelPlaceholder replaces [job.loopbackChannel].
 	channelPlaceholder = "https://channel." + placeholder + ".invalid"
 )
 
-// placeholders stand for the variables that kops copies into what instances boot from, and that it must not see.
-var placeholders = map[string]string{
+// envPlaceholders replace the environment variables that kops copies into the boot configuration but must not see.
+var envPlaceholders = map[string]string{
 	"S3_ENDPOINT": "https://" + s3EndpointHost, "S3_ACCESS_KEY_ID": secretPlaceholder + "-id", "S3_SECRET_ACCESS_KEY": secretPlaceholder + "-key",
 }
 
 var loopbackOrigin = regexp.MustCompile(`^https?://(localhost|127(\.\d+){3}|\[::1\])(:\d+)?`)
 
-// loopbackMirror is the scheme and host of a KOPS_BASE_URL on this host, for which kops would bypass its proxy.
+// loopbackMirror returns the scheme and host of KOPS_BASE_URL if it is a loopback address, and otherwise "". kops would bypass
+// the proxy for such an address.
 func (j *job) loopbackMirror() string {
 	return loopbackOrigin.FindString(j.request.Environment["KOPS_BASE_URL"])
 }
 
-// loopbackChannel is the scheme and host of a channel on this host. kops would bypass its proxy, and retry for seven seconds.
+// loopbackChannel returns the scheme and host of spec.channel if it is a loopback address, and otherwise "". kops would bypass
+// the proxy for such an address, and retry for seven seconds.
 func (j *job) loopbackChannel() string {
-	return loopbackOrigin.FindString(j.documents.cluster.field("spec").text("channel"))
+	return loopbackOrigin.FindString(j.documents.cluster.mapField("spec").stringField("channel"))
 }
 
 var releaseSuffix = regexp.MustCompile(`(/v?)\d+\.\d+\.\d+(/?)$`)
 
-// baseURL is KOPS_BASE_URL for this kops. kops takes the version at its end for its own, and would give nodes another version's nodeup.
+// baseURL returns KOPS_BASE_URL with the version at its end set to the job's kops version. kops takes that suffix for its own
+// version, and would otherwise give nodes the nodeup of another version.
 func (j *job) baseURL() string {
 	url := releaseSuffix.ReplaceAllString(j.request.Environment["KOPS_BASE_URL"], "${1}"+j.kops.Version+"${2}")
 	return loopbackOrigin.ReplaceAllString(url, mirrorPlaceholder)
 }
 
-// substitutions are pairs of a placeholder and its value.
-func (j *job) substitutions() []string {
+// placeholderPairs returns each placeholder followed by its real value, as strings.NewReplacer expects.
+func (j *job) placeholderPairs() []string {
 	pairs := []string{natInstanceAlias, "", mirrorPlaceholder, j.loopbackMirror(), channelPlaceholder, j.loopbackChannel()}
-	for name, placeholder := range placeholders {
+	for name, placeholder := range envPlaceholders {
 		if value := j.request.Environment[name]; value != "" {
 			pairs = append(pairs, placeholder, value)
 		}
 	}
-	// kops tells instances the digest of this secret, which is all that the request has of it.
+	// kops gives instances the digest of the encryption config. The request has only that digest, not the secret.
 	if digest := j.request.Store[topology.EncryptionConfig]; digest != "" {
 		sum := sha256.Sum256([]byte(secretPlaceholder))
 		pairs = append(pairs, base64.URLEncoding.EncodeToString(sum[:]), digest)
@@ -70,9 +73,9 @@ func (j *job) substitutions() []string {
 	return pairs
 }
 
-// substitute replaces placeholders in kops's output, and then the checksums of the files that changed: user data has that of the
-// nodeup configuration, and the bootstrap channel those of the addons.
-func substitute(files map[string]string, pairs []string) (map[string]string, error) {
+// replacePlaceholders returns kops's output with the placeholders replaced. It then updates the checksums of the changed files,
+// repeatedly: user data contains the checksum of the nodeup configuration, and the bootstrap channel those of the addons.
+func replacePlaceholders(files map[string]string, pairs []string) (map[string]string, error) {
 	const longestChain = 4 // nodeup configuration, Karpenter's addon, bootstrap channel, and one to spare
 	files = maps.Clone(files)
 	for range longestChain {
@@ -84,7 +87,8 @@ func substitute(files map[string]string, pairs []string) (map[string]string, err
 				return nil, fmt.Errorf("fill in the placeholders of %s: %w", name, err)
 			}
 			if changed != text {
-				files[name], pairs = changed, append(pairs, checksumPairs(text, changed)...)
+				files[name] = changed
+				pairs = append(pairs, checksumPairs(text, changed)...)
 			}
 		}
 		if len(pairs) == 0 {
@@ -94,6 +98,8 @@ func substitute(files map[string]string, pairs []string) (map[string]string, err
 	return files, nil
 }
 
+// checksumPairs returns replacement pairs from the old SHA-256 of a file to the new one. It covers hexadecimal and base64, each
+// with and without the file's surrounding whitespace.
 func checksumPairs(before, after string) (pairs []string) {
 	for _, prepare := range []func(string) string{strings.Clone, strings.TrimSpace} {
 		a := sha256.Sum256([]byte(prepare(before)))
@@ -105,20 +111,21 @@ func checksumPairs(before, after string) (pairs []string) {
 	return pairs
 }
 
-// compressed matches the part of user data that spec.compressUserData compresses.
-var compressed = regexp.MustCompile(`echo "([A-Za-z0-9+/=]+)" \| base64 -d \| gzip -d > conf/kube_env\.yaml`)
+// compressedUserData matches the part of user data that spec.compressUserData compresses.
+var compressedUserData = regexp.MustCompile(`echo "([A-Za-z0-9+/=]+)" \| base64 -d \| gzip -d > conf/kube_env\.yaml`)
 
+// replaceInFile applies the replacer to a text, including any compressed user data in it.
 func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 	text = replacer.Replace(text)
 	if !strings.Contains(text, "gzip -d > conf/kube_env.yaml") {
 		return text, nil
 	}
-	for _, found := range compressed.FindAllStringSubmatch(text, -1) {
-		reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(found[1])))
+	for _, match := range compressedUserData.FindAllStringSubmatch(text, -1) {
+		reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(match[1])))
 		if err != nil {
 			return "", err
 		}
-		const limit = 1 << 20 // it has some kilobytes
+		const limit = 1 << 20 // real content has a few kilobytes
 		plain, err := io.ReadAll(io.LimitReader(reader, limit))
 		if err != nil {
 			return "", err
@@ -128,13 +135,13 @@ func replaceInFile(text string, replacer *strings.Replacer) (string, error) {
 			continue
 		}
 		// Written, flushed and closed as kops does it, so that the bytes are the same.
-		var again bytes.Buffer
-		writer := gzip.NewWriter(&again)
+		var recompressed bytes.Buffer
+		writer := gzip.NewWriter(&recompressed)
 		_, err = io.WriteString(writer, changed)
 		if err := errors.Join(err, writer.Flush(), writer.Close()); err != nil {
 			return "", err
 		}
-		text = strings.Replace(text, found[1], base64.StdEncoding.EncodeToString(again.Bytes()), 1)
+		text = strings.Replace(text, match[1], base64.StdEncoding.EncodeToString(recompressed.Bytes()), 1)
 	}
 	return text, nil
 }

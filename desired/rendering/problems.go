@@ -14,20 +14,21 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// These bound the runs of kops that search for more mistakes after the first.
+// These limit the extra runs of kops that search for more problems after the first.
 const (
 	maxProblems        = 20
 	maxValidatedGroups = 100
 )
 
-// explainFailure finds all that kops has against the manifests. kops checks the groups when the cluster is right, stops at the
-// first that is wrong, and does not say which one that is. So each is validated on its own, which takes a fifth of a second.
+// explainFailure turns the error message of `kops update` into problems, and attributes them to groups. kops validates the
+// groups only if the Cluster is valid, stops at the first invalid group, and does not name it. Each group is therefore validated
+// separately, which takes about 0.2 seconds.
 func (j *job) explainFailure(ctx context.Context, in updateInput, message string) ([]Problem, error) {
-	if alone, err := j.validateGroups(ctx, in, nil); err != nil || alone == message || len(j.documents.groups) == 0 {
+	if clusterError, err := j.validateGroups(ctx, in, nil); err != nil || clusterError == message || len(j.documents.groups) == 0 {
 		return j.parseProblems("", message), err
 	}
-	companions := j.plainGroups()
-	in.Facts.Images = merge(in.Facts.Images, map[string]Image{plainImage: placeholderImage(plainImage, "x86_64")})
+	companions := j.minimalGroups()
+	in.Facts.Images = mergeMaps(in.Facts.Images, map[string]Image{minimalImage: placeholderImage(minimalImage, "x86_64")})
 	baseline, err := j.validateGroups(ctx, in, companions)
 	if err != nil {
 		return nil, err
@@ -36,13 +37,13 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 	explained := false
 	for _, g := range j.documents.groups[:min(len(j.documents.groups), maxValidatedGroups)] {
 		path := groupsFolder + g.name()
-		own, err := j.validateGroups(ctx, in, merge(companions, map[string]string{path: in.Files[path]}))
+		groupError, err := j.validateGroups(ctx, in, mergeMaps(companions, map[string]string{path: in.Files[path]}))
 		if err != nil {
 			return nil, err
 		}
-		if own != baseline || companions[path] != "" {
-			problems = append(problems, j.parseProblems(g.name(), own)...)
-			explained = explained || own == message
+		if groupError != baseline || companions[path] != "" {
+			problems = append(problems, j.parseProblems(g.name(), groupError)...)
+			explained = explained || groupError == message
 		}
 	}
 	if !explained {
@@ -51,66 +52,70 @@ func (j *job) explainFailure(ctx context.Context, in updateInput, message string
 	return problems, nil
 }
 
-const plainImage = placeholder
+const minimalImage = placeholder
 
-// plainGroups are a control-plane group and a worker group with nothing wrong, by their paths: kops validates no group without
-// one of each. The first has the name of a real one, because it must have etcd members.
-func (j *job) plainGroups() map[string]string {
+// minimalGroups returns the manifests of a valid control-plane group and a valid worker group, by path. kops validates no group
+// unless the cluster has one of each. The control-plane group has the name of a real one, because it must have etcd members.
+func (j *job) minimalGroups() map[string]string {
 	first := j.documents.firstControlPlane()
 	groups := map[string]string{}
 	for name, role := range map[string]string{first.name(): "Master", placeholder: "Node"} {
-		groups[groupsFolder+name] = newPlainGroup(name, role, j.documents.firstSubnet()).String()
+		groups[groupsFolder+name] = newMinimalGroup(name, role, j.documents.firstSubnet()).String()
 	}
 	return groups
 }
 
+// firstSubnet returns a list with the name of the cluster's first subnet, for use as a group's spec.subnets.
 func (d documents) firstSubnet() []any {
-	subnets, _ := d.cluster.field("spec")["subnets"].([]any)
+	subnets, _ := d.cluster.mapField("spec")["subnets"].([]any)
 	for _, subnet := range subnets {
-		if fields, is := subnet.(map[string]any); is {
+		if fields, ok := subnet.(map[string]any); ok {
 			return []any{fields["name"]}
 		}
 	}
 	return nil
 }
 
-// firstControlPlane is any group if there is no control plane. There must be one.
+// firstControlPlane returns the first control-plane group, or the first group if there is none. d.groups must not be empty.
 func (d documents) firstControlPlane() object {
-	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool { return g.field("spec").text("role") == "Master" }))]
+	return d.groups[max(0, slices.IndexFunc(d.groups, func(g object) bool { return g.mapField("spec").stringField("role") == "Master" }))]
 }
 
-// ownFields are those of an instance group that are wrong whatever else the cluster has.
-var ownFields = regexp.MustCompile(`^spec\.(machineType|mixedInstancesPolicy\.instances|(networking\.)?subnets\[)`)
+// selfContainedFields matches the instance group fields whose errors do not depend on the cluster's other settings.
+var selfContainedFields = regexp.MustCompile(`^spec\.(machineType|mixedInstancesPolicy\.instances|(networking\.)?subnets\[)`)
 
-// addGroupProblems finds the common mistakes in groups that kops did not get to, because it stopped at a problem of the cluster or of
-// another group. It validates them as workers of a plain cluster.
+// addGroupProblems appends the common mistakes in groups that kops did not reach, because it stopped at a problem in the Cluster
+// or in another group. It validates them as worker groups of a minimal cluster. It does so only for a sketch.
 func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelImages string) []Problem {
 	if len(problems) == 0 || !j.request.Sketch || len(j.request.Account.Zones) == 0 {
 		return problems
 	}
-	plain := *j
-	plain.entries, plain.request.Network, plain.documents = nil, Network{}, j.plainDocuments(problems)
-	c, err := plain.createManifests(ctx, plain.documents)
-	if err != nil || len(c.Problems) > 0 {
+	minimal := *j
+	minimal.entries = nil
+	minimal.request.Network = Network{}
+	minimal.documents = j.minimalDocuments(problems)
+	created, err := minimal.createManifests(ctx, minimal.documents)
+	if err != nil || len(created.Problems) > 0 {
 		return problems
 	}
-	in, _, _ := plain.newUpdateInput(c, channelImages) // a sketch has no store that could fail to parse
-	message, _ := plain.validateGroups(ctx, in, in.Files)
+	in, _, _ := minimal.newUpdateInput(created, channelImages) // a sketch has no store that could fail to parse
+	message, _ := minimal.validateGroups(ctx, in, in.Files)
 	if message == "" {
 		return problems
 	}
-	more, _ := plain.explainFailure(ctx, in, message)
-	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool { return p.Group == "" || !ownFields.MatchString(p.Path) }))
+	more, _ := minimal.explainFailure(ctx, in, message)
+	return slices.Concat(problems, slices.DeleteFunc(more, func(p Problem) bool { return p.Group == "" || !selfContainedFields.MatchString(p.Path) }))
 }
 
-// plainDocuments are a valid cluster with subnets of the same names, and the ownFields of the groups that have no problem with them yet.
-func (j *job) plainDocuments(problems []Problem) documents {
+// minimalDocuments returns a minimal valid cluster with the real subnet names. It has a worker group with the image and the
+// selfContainedFields of each real group, except for groups that already have a problem in those fields.
+func (j *job) minimalDocuments(problems []Problem) documents {
 	d := documents{configBase: j.documents.configBase}
 	var subnets []any
-	listed, _ := j.documents.cluster.field("spec")["subnets"].([]any)
+	listed, _ := j.documents.cluster.mapField("spec")["subnets"].([]any)
 	for i, subnet := range listed {
 		fields, _ := subnet.(map[string]any)
-		subnets = append(subnets, map[string]any{"name": fields["name"], "zone": j.plainZone(), "type": "Public", "cidr": fmt.Sprintf("10.0.%d.0/24", i)})
+		subnets = append(subnets, map[string]any{"name": fields["name"], "zone": j.zoneInRegion(), "type": "Public", "cidr": fmt.Sprintf("10.0.%d.0/24", i)})
 	}
 	const controlPlane = placeholder + "-control-plane"
 	members := []object{{"name": "a", "instanceGroup": controlPlane}}
@@ -120,23 +125,23 @@ func (j *job) plainDocuments(problems []Problem) documents {
 		"api":          object{"loadBalancer": object{"class": "Network", "type": "Public"}},
 		"etcdClusters": []object{{"name": "main", "etcdMembers": members}, {"name": "events", "etcdMembers": members}},
 	})
-	d.groups = []object{newPlainGroup(controlPlane, "Master", d.firstSubnet())}
+	d.groups = []object{newMinimalGroup(controlPlane, "Master", d.firstSubnet())}
 	for _, g := range j.documents.groups {
-		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() && ownFields.MatchString(p.Path) }) {
-			spec := g.field("spec")
+		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Group == g.name() && selfContainedFields.MatchString(p.Path) }) {
+			spec := g.mapField("spec")
 			d.groups = append(d.groups, newDocument("InstanceGroup", g.name(), map[string]any{
 				"role": "Node", "image": spec["image"], "machineType": spec["machineType"], "subnets": spec["subnets"], "mixedInstancesPolicy": spec["mixedInstancesPolicy"],
 			}))
 		}
 	}
 	for _, g := range d.groups {
-		g.field("metadata").field("labels")[clusterLabel] = d.cluster.name()
+		g.mapField("metadata").mapField("labels")[clusterLabel] = d.cluster.name()
 	}
 	return d
 }
 
-// plainZone is one of the cluster's region.
-func (j *job) plainZone() string {
+// zoneInRegion returns the first zone in the cluster's region, or else the account's first zone.
+func (j *job) zoneInRegion() string {
 	zones := j.request.Account.Zones
 	return zones[max(0, slices.IndexFunc(zones, func(zone string) bool { return strings.HasPrefix(zone, j.request.Account.Region) }))]
 }
@@ -145,13 +150,13 @@ func newDocument(kind, name string, spec map[string]any) object {
 	return object{"apiVersion": "kops.k8s.io/v1alpha2", "kind": kind, "metadata": map[string]any{"name": name}, "spec": spec}
 }
 
-func newPlainGroup(name, role string, subnets []any) object {
+func newMinimalGroup(name, role string, subnets []any) object {
 	return newDocument("InstanceGroup", name, map[string]any{
-		"role": role, "image": plainImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": subnets,
+		"role": role, "image": minimalImage, "machineType": "t3.medium", "minSize": 1, "maxSize": 1, "subnets": subnets,
 	})
 }
 
-// errValidated stops kops when it has validated the manifests.
+// errValidated is the error with which the proxy stops kops once it has validated the manifests.
 var errValidated = errors.New("kops has validated the manifests")
 
 // validateGroups returns kops's error for the cluster with only these groups, or "" if it is valid.
@@ -162,8 +167,8 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[str
 	p := j.newProxy(in.Facts, files)
 	p.validatesOnly = true
 	_, err := j.runUpdate(ctx, p)
-	if exit, is := errors.AsType[kopsbin.ExitError](err); is {
-		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") { // it comes after the validation
+	if exit, exited := errors.AsType[kopsbin.ExitError](err); exited {
+		if strings.Contains(exit.Message, "could not find") && strings.HasSuffix(exit.Message, " secret") { // kops checks secrets after the validation
 			return "", nil
 		}
 		return exit.Message, nil
@@ -177,7 +182,7 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[str
 // fieldError matches the beginning of one of Kubernetes's field errors: PATH: TYPE.
 var fieldError = regexp.MustCompile(`(?:^\[?|: \[?|, )((?:[\w.-]|\[[^]]*\])+): (Invalid value|Required value|Forbidden|Unsupported value|Duplicate value|Not found|Too long|Too many)(?:: )?`)
 
-// rewordings turn the errors of the proxy, which kops repeats, into what they mean.
+// rewordings rewrite kops's error messages for users. Many of them quote the proxy's error responses.
 var rewordings = []struct {
 	pattern     *regexp.Regexp
 	replacement string
@@ -193,7 +198,7 @@ var rewordings = []struct {
 	{regexp.MustCompile(`.*unable to determine default image.*`), "the group has no spec.image, and the channel has no default for it; set spec.image"},
 }
 
-// knownErrors are those for which kops prints a remedy of its own, and names no field.
+// knownErrors maps kops errors that name no field, and for which kops prints its own remedy, to problems with Quorate's remedy.
 var knownErrors = map[string]Problem{
 	"kops upgrade is required": {
 		Path: "spec.kubernetesVersion", Message: "this Kubernetes needs a newer kops; set one in the annotation quorate.dev/kops-version, or use an older Kubernetes",
@@ -209,35 +214,39 @@ var knownErrors = map[string]Problem{
 	},
 }
 
-// parseProblems splits kops's error message, which is prose around a field error or a list of them: [PATH: TYPE: …, PATH: TYPE: …].
+// parseProblems splits a kops error message into problems of the group. The message is prose around one field error or a list of
+// them: [PATH: TYPE: …, PATH: TYPE: …]. A message without field errors becomes one problem.
 func (j *job) parseProblems(group, message string) (problems []Problem) {
-	if p, is := knownErrors[message]; is {
+	if p, isKnown := knownErrors[message]; isKnown {
 		return []Problem{p}
 	}
 	for _, r := range rewordings {
 		message = r.pattern.ReplaceAllString(message, strings.ReplaceAll(r.replacement, "{region}", j.request.Account.Region))
 	}
-	found := fieldError.FindAllStringSubmatchIndex(message, -1)
-	if len(found) == 0 && message != "" {
+	matches := fieldError.FindAllStringSubmatchIndex(message, -1)
+	if len(matches) == 0 && message != "" {
 		return []Problem{{Group: group, Message: message}}
 	}
-	if len(found) > 1 {
+	if len(matches) > 1 {
 		message = strings.TrimSuffix(message, "]")
 	}
-	for i, at := range found {
+	for i, match := range matches {
 		end := len(message)
-		if i+1 < len(found) {
-			end = found[i+1][0]
+		if i+1 < len(matches) {
+			end = matches[i+1][0]
 		}
-		p := Problem{Group: group, Path: message[at[2]:at[3]], Message: describeFieldError(message[at[4]:at[5]], message[min(at[1], end):end])}
-		if p.Path = strings.TrimPrefix(p.Path, group+"."); !slices.Contains(problems, p) {
+		path := message[match[2]:match[3]]
+		kind := message[match[4]:match[5]]
+		detail := message[min(match[1], end):end]
+		p := Problem{Group: group, Path: strings.TrimPrefix(path, group+"."), Message: describeFieldError(kind, detail)}
+		if !slices.Contains(problems, p) {
 			problems = append(problems, p)
 		}
 	}
 	return problems
 }
 
-// describeFieldError says what is wrong with a field, in words that do not depend on how kops checks it.
+// describeFieldError rewords a Kubernetes field error of the given kind, such as "Required value", in plain English.
 func describeFieldError(kind, detail string) string {
 	switch kind {
 	case "Required value":

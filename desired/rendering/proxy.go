@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// facts are what the proxy tells kops about the world; see [Request].
+// facts are the inputs from which the proxy answers kops. [Request] describes most of the fields.
 type facts struct {
 	Account         Account
 	Network         Network
@@ -28,29 +28,29 @@ type facts struct {
 	Environment     map[string]string            `json:",omitempty"`
 	// Channel is the text of the channel, reduced to its images.
 	Channel string `json:",omitempty"`
-	// Sketch lets the proxy make up images and checksums.
+	// Sketch lets the proxy answer with placeholders for images and checksums.
 	Sketch bool `json:",omitempty"`
 }
 
-// A proxy is the whole network of one run of kops: AWS (aws.go), S3 (s3.go), and registries and downloads (downloads.go).
+// A proxy answers all network requests of one kops run: AWS (aws.go), S3 (s3.go), and registries and downloads (downloads.go).
 type proxy struct {
 	facts
 	job *job
-	// inventsKeysets answers with a placeholder for a keyset that does not exist.
+	// inventsKeysets makes the proxy answer with a placeholder for a keyset that does not exist.
 	inventsKeysets bool
-	// validatesOnly stops kops when it has validated the manifests.
+	// validatesOnly makes the proxy stop kops once it has validated the manifests.
 	validatesOnly bool
 
 	mu      sync.Mutex
 	stop    context.CancelCauseFunc
 	objects map[string]string // by URL
 	written map[string]string // by path below the cluster's folder
-	output  updateOutput      // without files
+	output  updateOutput      // what kops has requested so far; Files is not set
 	// failedDownloads are the checksums that could not be fetched, in the order in which kops asked.
 	failedDownloads []failedDownload
 }
 
-// newProxy serves files by their path below the cluster's folder.
+// newProxy returns a proxy whose state store contains files, which are by their path below the cluster's folder.
 func (j *job) newProxy(f facts, files map[string]string) *proxy {
 	p := &proxy{facts: f, job: j, objects: map[string]string{}, written: map[string]string{}}
 	p.output = updateOutput{Images: map[string]string{}, Downloads: downloads{Checksums: map[string]string{}, Digests: map[string]string{}}}
@@ -60,8 +60,8 @@ func (j *job) newProxy(f facts, files map[string]string) *proxy {
 	return p
 }
 
-// run runs kops. If the proxy or the log watcher stops it, their reason is the error.
-func (p *proxy) run(ctx context.Context, w *kopsbin.Workspace, args ...string) error {
+// runKops runs kops with the arguments. If the proxy or the log watcher aborts kops, it returns their error.
+func (p *proxy) runKops(ctx context.Context, w *kopsbin.Workspace, args ...string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	p.mu.Lock()
@@ -73,13 +73,14 @@ func (p *proxy) run(ctx context.Context, w *kopsbin.Workspace, args ...string) e
 		err = cause
 	}
 	if download := p.firstFailedDownload(); err != nil && download != nil && missingChecksum.MatchString(err.Error()) {
-		return download // kops does not say why, and the manifests may be right
+		return download // kops's error omits the cause, and the manifests may be valid
 	}
 	return err
 }
 
-// fail ends the run. An error response would not do: kops retries some, and goes on after others with different output.
-func (p *proxy) fail(w http.ResponseWriter, err error) {
+// abortKops ends the kops run with err. An error response is not enough: kops retries some errors, and ignores others and then
+// produces different output.
+func (p *proxy) abortKops(w http.ResponseWriter, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stop(err)
@@ -92,8 +93,8 @@ func (p *proxy) writtenFiles() map[string]string {
 	return maps.Clone(p.written)
 }
 
-// recorded is what kops has asked for.
-func (p *proxy) recorded() updateOutput {
+// recordedOutput returns a copy of the record of the secrets, images and downloads that kops has requested.
+func (p *proxy) recordedOutput() updateOutput {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	o := p.output
@@ -103,7 +104,7 @@ func (p *proxy) recorded() updateOutput {
 	return o
 }
 
-func (p *proxy) record(change func(*updateOutput)) {
+func (p *proxy) updateRecorded(change func(*updateOutput)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	change(&p.output)
@@ -111,6 +112,7 @@ func (p *proxy) record(change func(*updateOutput)) {
 
 var s3Host = regexp.MustCompile(`^(?:(.+)\.)?s3[.-]`)
 
+// ServeHTTP routes a request of kops to the handler for downloads, S3 or the other AWS services.
 func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The SDK signs its requests. A download from a bucket, such as a mirror of kops's files, is not signed.
 	switch bucket := s3Host.FindStringSubmatch(r.Host); {
@@ -123,32 +125,32 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// markup is XML.
-type markup string
+// xmlText is XML that is already escaped.
+type xmlText string
 
-// element writes an XML element. Children that are not markup are escaped.
-func element(name string, children ...any) markup {
+// element returns an XML element with the children. Children that are not xmlText are formatted and escaped.
+func element(name string, children ...any) xmlText {
 	var b strings.Builder
 	b.WriteString("<" + name + ">")
 	for _, child := range children {
-		if m, is := child.(markup); is {
+		if m, isXML := child.(xmlText); isXML {
 			b.WriteString(string(m))
 		} else {
-			_ = xml.EscapeText(&b, fmt.Append(nil, child)) // a Builder takes everything
+			_ = xml.EscapeText(&b, fmt.Append(nil, child)) // writing to a Builder cannot fail
 		}
 	}
-	return markup(b.String() + "</" + name + ">")
+	return xmlText(b.String() + "</" + name + ">")
 }
 
-// elements writes one element for each item of a list.
-func elements[T any](name string, list []T, content func(T) markup) (all markup) {
+// elements returns one XML element for each item of a list.
+func elements[T any](name string, list []T, content func(T) xmlText) (all xmlText) {
 	for _, item := range list {
 		all += element(name, content(item))
 	}
 	return all
 }
 
-func writeXML(w http.ResponseWriter, status int, body markup) {
+func writeXML(w http.ResponseWriter, status int, body xmlText) {
 	w.Header().Set("Content-Type", "text/xml")
 	w.WriteHeader(status)
 	fmt.Fprint(w, body)

@@ -13,14 +13,14 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A Pin is the digest of an image, or why there is none.
+// A Pin is the digest of a container image, or the reason why it could not be resolved.
 type Pin struct{ Digest, Failure string }
 
-// Registries return a pin for each of the images.
+// Registries resolves container images to digests, and returns a pin for each image.
 type Registries func(ctx context.Context, images []string) map[string]Pin
 
-// ImageName spells an image with a tag as a registry is asked for it: index.docker.io/library/busybox:1 for busybox:1.
-// It returns "" for a text that is none.
+// ImageName returns the fully qualified name of a tagged image, such as index.docker.io/library/busybox:1 for busybox:1. It
+// returns "" if image is not a valid name.
 func ImageName(image string) string {
 	tag, err := name.NewTag(image)
 	if err != nil {
@@ -29,50 +29,51 @@ func ImageName(image string) string {
 	return tag.Name()
 }
 
-// publicRegistries are those that kops 1.36.2 takes images from for AWS, and that answer without credentials.
+// publicRegistries are the registries that kops 1.36.2 uses for clusters on AWS and that need no credentials.
 var publicRegistries = []string{"registry.k8s.io", "index.docker.io", "quay.io", "ghcr.io", "public.ecr.aws", "nvcr.io"}
 
-// pinLifetime is how long answers are used again, failures too: a commit that waits is planned in every reconcile.
+// pinLifetime is how long lookups are cached, including failed ones. A waiting commit is planned again in every reconcile.
 const pinLifetime = 10 * time.Minute
 
-// NewRegistries asks registries as kops does, with the credentials of Docker's configuration. It asks only the public ones and those
-// that are named besides, because a manifest can name any image.
-func NewRegistries(transport http.RoundTripper, others ...string) Registries {
-	hosts := slices.Concat(publicRegistries, others)
+// NewRegistries returns a caching resolver that queries registries as kops does, with the credentials in Docker's configuration.
+// It contacts only the well-known public registries and extraHosts, because a manifest can name any image.
+func NewRegistries(transport http.RoundTripper, extraHosts ...string) Registries {
+	hosts := slices.Concat(publicRegistries, extraHosts)
 	var mu sync.Mutex
-	known := map[string]Pin{}
-	since := time.Now()
+	cached := map[string]Pin{}
+	cachedSince := time.Now()
 	return func(ctx context.Context, images []string) map[string]Pin {
 		pins := map[string]Pin{}
-		var all errgroup.Group
-		all.SetLimit(16) // a new cluster has some twenty images
+		var lookups errgroup.Group
+		lookups.SetLimit(16) // a new cluster has about twenty images
 		for _, image := range images {
-			all.Go(func() error {
+			lookups.Go(func() error {
 				mu.Lock()
-				if time.Since(since) > pinLifetime {
-					known = map[string]Pin{}
-					since = time.Now()
+				if time.Since(cachedSince) > pinLifetime {
+					cached = map[string]Pin{}
+					cachedSince = time.Now()
 				}
-				pin, found := known[image]
+				pin, found := cached[image]
 				mu.Unlock()
 				if !found {
 					pin = fetchDigest(ctx, transport, hosts, image)
 				}
 				mu.Lock()
 				defer mu.Unlock()
-				if pins[image] = pin; ctx.Err() == nil {
-					known[image] = pin
+				pins[image] = pin
+				if ctx.Err() == nil {
+					cached[image] = pin
 				}
 				return nil
 			})
 		}
-		_ = all.Wait() // failures are in the pins
+		_ = lookups.Wait() // failures are in the pins
 		return pins
 	}
 }
 
-// registryLimit bounds one lookup. kops asks for one image after the other, within the sandbox's time limit.
-const registryLimit = 5 * time.Second
+// registryTimeout limits one lookup. kops looks up images one at a time, and all must fit within the sandbox's time limit.
+const registryTimeout = 5 * time.Second
 
 func fetchDigest(ctx context.Context, transport http.RoundTripper, hosts []string, image string) Pin {
 	ref, err := name.NewTag(image)
@@ -82,7 +83,7 @@ func fetchDigest(ctx context.Context, transport http.RoundTripper, hosts []strin
 	if !slices.Contains(hosts, ref.RegistryStr()) {
 		return Pin{Failure: ref.RegistryStr() + " is not in QUORATE_CHECKSUM_HOSTS"}
 	}
-	ctx, cancel := context.WithTimeout(ctx, registryLimit)
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
 	options := []remote.Option{remote.WithContext(ctx), remote.WithTransport(transport), remote.WithAuthFromKeychain(authn.DefaultKeychain)}
 	if head, err := remote.Head(ref, options...); err == nil {

@@ -15,16 +15,17 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// Config is what a [Renderer] needs from outside.
+// Config configures a [Renderer].
 type Config struct {
 	Kops *kopsbin.Finder
 	// Cache is a directory for kops's output, which processes may share. If it is empty, the output is cached in memory.
 	Cache string
-	// Checksum fetches the checksums that kops has not built in. Without it only sketches can be rendered.
+	// Checksum fetches the checksums that are not built into kops. If it is nil, only sketches can be rendered; see
+	// [Request.Sketch].
 	Checksum Fetch
-	// Channel fetches the channel of a cluster that has a group without an image. Without it such a group gets a placeholder.
+	// Channel fetches the kops channel, for a group that names no image. If it is nil, such a group gets a placeholder image.
 	Channel channel.Fetch
-	// Region is the endpoint of a simulated region, or empty. Its checksums are cached apart from the real ones.
+	// Region is the endpoint of a simulated region, or empty. Its checksums are cached separately from the real ones.
 	Region string
 }
 
@@ -33,44 +34,46 @@ type Renderer struct {
 	config Config
 	cache  *cache
 
-	mu        sync.Mutex
-	recent    map[string]rendered // by the key of the request
-	checksums map[string]string   // by URL
-	channels  map[string]fetchedChannel
-	used      map[string][]string // see [Renderer.usedEntries]
+	mu                 sync.Mutex
+	recent             map[string]recentResult // by a hash of the kops binary, the request and the channel
+	checksums          map[string]string       // by URL
+	channels           map[string]fetchedChannel
+	entriesByManifests map[string][]string // see [Renderer.usedEntries]
 }
 
-// rendered is a result with what it depends on besides the request.
-type rendered struct {
+// recentResult is a result in the memory cache, with the downloads and cache entries that it depends on.
+type recentResult struct {
 	result    Result
 	downloads downloads
 	entries   []string
-	expires   time.Time // of a refusal, which may have a cause other than the manifests
+	expires   time.Time // set if kops rejected the manifests, because the cause may be temporary
 }
 
-// maxRecent bounds the results in memory, of some hundred kilobytes each. A cluster in a rollout is rendered every few seconds.
-const maxRecent = 64
+// maxRecentResults limits the results in memory, of a few hundred kilobytes each. They are cached because a cluster is rendered
+// every few seconds during a rollout.
+const maxRecentResults = 64
 
-// maxUsed bounds the lists of used cache entries, of some hundred bytes each.
-const maxUsed = 4096
+// maxEntryLists limits the size of Renderer.entriesByManifests. Each list has a few hundred bytes.
+const maxEntryLists = 4096
 
+// refusalLifetime is how long a result with Problems stays in the memory cache.
 const refusalLifetime = 10 * time.Minute
 
-// New does no I/O.
+// New returns a Renderer. It does no I/O.
 func New(config Config) *Renderer {
 	return &Renderer{
 		config: config, cache: &cache{dir: config.Cache},
-		recent: map[string]rendered{}, checksums: map[string]string{}, channels: map[string]fetchedChannel{}, used: map[string][]string{},
+		recent: map[string]recentResult{}, checksums: map[string]string{}, channels: map[string]fetchedChannel{}, entriesByManifests: map[string][]string{},
 	}
 }
 
-// A job is one request to one kops.
+// A job renders one request with one version of kops.
 type job struct {
 	*Renderer
 	kops      kopsbin.Binary
 	request   Request
 	documents documents
-	entries   []string // the names of the cache entries that it has used
+	entries   []string // names of the cache entries that the job has used
 }
 
 func (r *Renderer) newJob(ctx context.Context, version string, request Request) (*job, error) {
@@ -82,8 +85,8 @@ func (r *Renderer) newJob(ctx context.Context, version string, request Request) 
 	return &job{Renderer: r, kops: kops, request: request, documents: documents}, err
 }
 
-// Render returns what a version of kops makes of the request; an empty version means [kopsbin.DefaultVersion]. If kops
-// rejects the manifests, the result has Problems and the error is nil. Results are shared: callers must not change them.
+// Render returns the output of a version of kops for the request. An empty version means [kopsbin.DefaultVersion]. If kops
+// rejects the manifests, the result has Problems and the error is nil. Results are shared, so callers must not modify them.
 func (r *Renderer) Render(ctx context.Context, version string, request Request) (Result, error) {
 	j, err := r.newJob(ctx, version, request)
 	if err != nil {
@@ -103,6 +106,7 @@ func (r *Renderer) Render(ctx context.Context, version string, request Request) 
 	return result, err
 }
 
+// renderCached returns the job's result from memory if it is still valid, and otherwise renders and stores it.
 func (j *job) renderCached(ctx context.Context) (Result, error) {
 	images, err := j.channelImages(ctx)
 	if err != nil {
@@ -110,26 +114,29 @@ func (j *job) renderCached(ctx context.Context) (Result, error) {
 	}
 	key := hashOf(j.kops.Digest, j.request, images)
 	j.mu.Lock()
-	known, found := j.recent[key]
+	cached, found := j.recent[key]
 	j.mu.Unlock()
-	if !found || !known.expires.IsZero() && time.Now().After(known.expires) || !j.isCurrent(ctx, known.downloads) {
-		if known, err = j.render(ctx, images); err != nil {
+	expired := !cached.expires.IsZero() && time.Now().After(cached.expires)
+	if !found || expired || !j.areDownloadsCurrent(ctx, cached.downloads) {
+		if cached, err = j.renderWithKops(ctx, images); err != nil {
 			return Result{}, err
 		}
 		j.mu.Lock()
-		if len(j.recent) >= maxRecent {
+		if len(j.recent) >= maxRecentResults {
 			clear(j.recent)
 		}
-		j.recent[key] = known
+		j.recent[key] = cached
 		j.mu.Unlock()
 	}
-	j.entries, known.result.Pins = known.entries, j.resolvePins(ctx, slices.Collect(maps.Keys(known.downloads.Digests)))
-	return known.result, nil
+	j.entries = cached.entries
+	cached.result.Pins = j.resolvePins(ctx, slices.Collect(maps.Keys(cached.downloads.Digests)))
+	return cached.result, nil
 }
 
-func (j *job) render(ctx context.Context, channelImages string) (rendered, error) {
-	refuse := func(problems []Problem) rendered {
-		return rendered{result: Result{KopsVersion: j.kops.Version, Problems: problems}, expires: time.Now().Add(refusalLifetime)}
+// renderWithKops runs `kops create` and `kops update`, or loads their cached output, and converts that output to a result.
+func (j *job) renderWithKops(ctx context.Context, channelImages string) (recentResult, error) {
+	refuse := func(problems []Problem) recentResult {
+		return recentResult{result: Result{KopsVersion: j.kops.Version, Problems: problems}, expires: time.Now().Add(refusalLifetime)}
 	}
 	created, err := j.createManifests(ctx, j.documents)
 	if err != nil || len(created.Problems) > 0 {
@@ -147,33 +154,36 @@ func (j *job) render(ctx context.Context, channelImages string) (rendered, error
 		return refuse(output.Problems), err
 	}
 	result, err := j.collectResult(ctx, created, output)
-	return rendered{result: result, downloads: output.Downloads, entries: j.entries}, err
+	return recentResult{result: result, downloads: output.Downloads, entries: j.entries}, err
 }
 
-// lastFacts is the cache entry with the facts of a cluster's latest full rendering.
-const lastFacts = "facts"
+// latestFactsEntry names the cache entry with the facts of a cluster's latest full rendering. The facts are the [Request]
+// without its manifests and environment.
+const latestFactsEntry = "facts"
 
-// factsEntry is the cache entry with the facts that these manifests were last rendered with. It keeps a pull request from
-// changing the prediction for the merged manifests.
+// factsEntry names the cache entry with the facts that these manifests were last rendered with. A separate entry keeps a pull
+// request from changing the prediction for the merged manifests.
 func factsEntry(manifests []string) string { return "facts-" + hashOf(manifests) }
 
+// saveFacts caches the request's facts for [job.predictRequest], and remembers the job's cache entries for [Renderer.Export].
 func (j *job) saveFacts() {
 	facts := j.request
 	facts.Manifests = nil
-	facts.Environment = nil // which may have credentials
-	for _, name := range []string{lastFacts, factsEntry(j.request.Manifests)} {
+	facts.Environment = nil // may contain credentials
+	for _, name := range []string{latestFactsEntry, factsEntry(j.request.Manifests)} {
 		j.cache.save(j.documents.configBase, name, facts)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if len(j.used) >= maxUsed {
-		clear(j.used)
+	if len(j.entriesByManifests) >= maxEntryLists {
+		clear(j.entriesByManifests)
 	}
-	j.used[hashOf(j.documents.configBase, j.request.Manifests)] = append(slices.Clone(j.entries), lastFacts, factsEntry(j.request.Manifests))
+	j.entriesByManifests[hashOf(j.documents.configBase, j.request.Manifests)] = append(slices.Clone(j.entries), latestFactsEntry, factsEntry(j.request.Manifests))
 }
 
-// predictRequest guesses the full request that will follow a sketch, from the facts of the last one. A plan needs both, and
-// if the guess is right they cost one run of kops. If it is wrong, the run has still produced the sketch.
+// predictRequest guesses the full request that will follow a sketch, from the facts of the last full request. A plan needs both
+// renderings, and a correct guess lets them share one run of kops. After a wrong guess, the run has still produced the sketch.
+// known is false if the job is not a sketch, has no facts, or names a VPC or subnet that the facts lack.
 func (j *job) predictRequest() (full Request, known bool) {
 	sketch := j.request
 	if !sketch.Sketch || sketch.Predict == nil {
@@ -187,17 +197,19 @@ func (j *job) predictRequest() (full Request, known bool) {
 	full.Registries = sketch.Registries
 	full.Account.Region = sketch.Account.Region
 	full.Account.Zones = sketch.Account.Zones
-	full.Images, full.Profiles = merge(sketch.Images, full.Images), merge(sketch.Profiles, full.Profiles)
-	full.InstanceTypes = merge(sketch.InstanceTypes, full.InstanceTypes)
+	full.Images = mergeMaps(sketch.Images, full.Images)
+	full.Profiles = mergeMaps(sketch.Profiles, full.Profiles)
+	full.InstanceTypes = mergeMaps(sketch.InstanceTypes, full.InstanceTypes)
 	isNew := func(s Subnet) bool {
 		return !slices.ContainsFunc(full.Network.Subnets, func(seen Subnet) bool { return seen.ID == s.ID })
 	}
 	return full, full.Network.ID == sketch.Network.ID && !slices.ContainsFunc(sketch.Network.Subnets, isNew)
 }
 
-// loadFacts prefers the cache, because that costs no request to AWS.
+// loadFacts returns the facts of the last full request from the cache. If there are none, it calls [Request.Predict], which
+// costs requests to AWS.
 func (j *job) loadFacts() (facts Request, known bool) {
-	for _, name := range []string{factsEntry(j.request.Manifests), lastFacts} {
+	for _, name := range []string{factsEntry(j.request.Manifests), latestFactsEntry} {
 		if j.cache.load(j.documents.configBase, name, &facts) {
 			return facts, true
 		}
@@ -206,8 +218,8 @@ func (j *job) loadFacts() (facts Request, known bool) {
 	return facts, err == nil // the full request reports the error
 }
 
-// merge prefers the entries of the second map.
-func merge[V any](a, b map[string]V) map[string]V {
+// mergeMaps returns a new map with the entries of a and b. For a key in both, b wins.
+func mergeMaps[V any](a, b map[string]V) map[string]V {
 	merged := map[string]V{}
 	maps.Copy(merged, a)
 	maps.Copy(merged, b)
@@ -220,10 +232,11 @@ func (j *job) newWorkspace(p *proxy) (*kopsbin.Workspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	w.Network, w.Env = p, []string{
-		"KOPS_STATE_STORE=" + registry, "AWS_REGION=" + p.Account.Region, "AWS_EC2_METADATA_DISABLED=true",
+	w.Network = p
+	w.Env = []string{
+		"KOPS_STATE_STORE=" + placeholderStateStore, "AWS_REGION=" + p.Account.Region, "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ACCESS_KEY_ID=" + placeholder, "AWS_SECRET_ACCESS_KEY=" + placeholder,
-		"KOPS_RUN_OBSOLETE_VERSION=1", // the manifest says which Kubernetes it wants
+		"KOPS_RUN_OBSOLETE_VERSION=1", // accept the Kubernetes version that the manifest names
 	}
 	for name, value := range p.Environment {
 		w.Env = append(w.Env, fmt.Sprintf("%s=%s", name, value))
@@ -231,17 +244,18 @@ func (j *job) newWorkspace(p *proxy) (*kopsbin.Workspace, error) {
 	return w, nil
 }
 
-// environment is kops's, with placeholders for the credentials; see [job.substitutions].
-func (j *job) environment() map[string]string {
+// kopsEnvironment returns the environment variables for kops. Credentials are replaced by placeholders, which
+// [job.placeholderPairs] restores in the output.
+func (j *job) kopsEnvironment() map[string]string {
 	env := map[string]string{}
 	var flags []string
 	for name, value := range j.request.Environment {
 		switch {
-		case name == featureFlags:
+		case name == featureFlagsVariable:
 			flags = append(flags, value)
-		case j.request.Sketch:
-		case value != "" && placeholders[name] != "":
-			env[name] = placeholders[name]
+		case j.request.Sketch: // a sketch uses only the feature flags
+		case value != "" && envPlaceholders[name] != "":
+			env[name] = envPlaceholders[name]
 		case name == "KOPS_BASE_URL":
 			env[name] = j.baseURL()
 		default:
@@ -254,20 +268,21 @@ func (j *job) environment() map[string]string {
 	if j.request.Sketch {
 		flags = append(flags, "+SkipEtcdVersionCheck") // a sketch does not promise that this kops could run the cluster
 	}
-	if j.request.Sketch || j.request.Registries == nil && !slices.ContainsFunc(slices.Collect(maps.Values(j.request.Digests)), isSet) {
+	canResolveDigests := j.request.Registries != nil || slices.ContainsFunc(slices.Collect(maps.Values(j.request.Digests)), isSet)
+	if j.request.Sketch || !canResolveDigests {
 		flags = append(flags, "-ImageDigest") // every lookup would fail
 	}
 	if len(flags) > 0 {
-		env[featureFlags] = strings.Join(flags, ",")
+		env[featureFlagsVariable] = strings.Join(flags, ",")
 	}
 	return env
 }
 
-const featureFlags = "KOPS_FEATURE_FLAGS"
+const featureFlagsVariable = "KOPS_FEATURE_FLAGS"
 
 func isSet(s string) bool { return s != "" }
 
-// Newer is the newer of two versions of kops. What is no version, such as an empty one, is the oldest.
+// Newer returns the newer of two kops versions. An invalid or empty version counts as the oldest.
 func Newer(a, b string) string {
 	return slices.MaxFunc([]string{a, b}, func(a, b string) int { return semver.Compare("v"+a, "v"+b) })
 }

@@ -2,26 +2,31 @@ package rendering
 
 import "github.com/quorate/quorate/desired/instancetype"
 
-// A Request is everything that the bytes depend on: two equal requests to one version of kops have the same
-// [Result]. It holds no private key. kops sees placeholders for the credentials in Environment.
+// A Request holds every input of a rendering: equal requests to the same version of kops have the same [Result]. It contains no
+// private key. kops sees placeholders for the credentials in Environment.
 type Request struct {
-	// Manifests are the YAML documents of one cluster, as they stand in Git.
+	// Manifests are the YAML documents of one cluster, as they are in Git.
 	Manifests []string `json:"manifests"`
-	// StateStore is the URL that the cluster's folder is in, as in kops's --state: s3://bucket/prefix. A
-	// manifest with spec.configBase names its folder itself.
+	// StateStore is the URL that contains the cluster's folder, as in kops's --state: s3://bucket/prefix. spec.configBase in the
+	// manifest takes precedence.
 	StateStore string `json:"stateStore"`
-	// Store has the files of the cluster's folder that say what kops cannot know otherwise, by their path
-	// below it, as far as they exist: "config" and "instancegroup/…" (creation times), "clusteraddons/default",
-	// "kops-version.txt", "pki/ssh/public/…", one control-plane group's nodeupconfig.yaml (public certificates),
-	// and "pki/private/…" without the private keys, for keysets whose
-	// certificates Quorate has published. These take precedence over the nodeup configuration. Of
-	// "secrets/ciliumpassword" it has only the path. The paths are the usual ones also for a keyStore or secretStore elsewhere.
+	// Store has the existing state store files that kops needs, by their path below the cluster's folder:
+	//
+	//   - "config" and "instancegroup/…", for their creation times
+	//   - "clusteraddons/default", "kops-version.txt" and "pki/ssh/public/…"
+	//   - the nodeupconfig.yaml of one control-plane group, for its public certificates
+	//   - "pki/private/…" without the private keys, for keysets whose certificates Quorate has published;
+	//     these take precedence over the nodeup configuration
+	//   - "secrets/ciliumpassword", without its content
+	//
+	// The paths are the same if the cluster has a separate keyStore or secretStore.
 	Store map[string]string `json:"store,omitempty"`
-	// Digests are what container images are pinned to, by [ImageName]. An image with an empty digest goes by its tag.
+	// Digests pin container images, by [ImageName]. An image with an empty digest is referenced by its tag.
 	Digests map[string]string `json:"digests,omitempty"`
-	// Registries are asked for the digests of other images. Without them these go by their tags.
+	// Registries resolves the images that are not in Digests. If it is nil, they are referenced by their tags.
 	Registries Registries `json:"-"`
-	// DiscoveryRegion is that of the discoveryStore's bucket, which is part of the issuer's URL. Empty means the cluster's.
+	// DiscoveryRegion is the region of the discoveryStore's bucket, which is part of the issuer's URL. The default is the
+	// cluster's region.
 	DiscoveryRegion string `json:"discoveryRegion,omitempty"`
 
 	Account      Account          `json:"account"`
@@ -31,24 +36,24 @@ type Request struct {
 	Images       map[string]Image `json:"images,omitempty"` // by the names that the manifests use
 	// InstanceTypes describe, by name, the types that the manifests use and package instancetype lacks.
 	InstanceTypes map[string]instancetype.Type `json:"instanceTypes,omitempty"`
-	// Profiles are the roles in the instance profiles that the manifests give, by the profile's name.
+	// Profiles maps the name of each existing instance profile in the manifests to the name of its role.
 	Profiles    map[string]string `json:"profiles,omitempty"`
 	Environment map[string]string `json:"environment,omitempty"`
 
-	// Sketch asks only for what AWS gets. What kops lacks is made up then, and what depends on that, user data and
-	// files, is left out of the answer.
+	// Sketch requests only the AWS resources. Missing inputs are replaced by placeholders. The result leaves out user data and
+	// files, which depend on those inputs.
 	Sketch bool `json:"sketch,omitempty"`
 
 	// Predict, if set, lets a sketch be rendered with the facts of the cluster's last full request, so that the next full
-	// request is answered from the cache. It is called for those facts if the cache has none. The topology then has real
-	// values in the place of made-up ones.
+	// request hits the cache. It is called for those facts if the cache has none. The topology then has real values instead of
+	// placeholders.
 	Predict func() (Request, error) `json:"-"`
 
-	// Make are the paths of the keysets and secrets to make; only for [Renderer.Keys].
+	// Make lists the paths of the keysets and secrets to generate. Only [Renderer.Keys] uses it.
 	Make []string `json:"make,omitempty"`
 }
 
-// Account is where the cluster lives.
+// Account is the AWS account and region of the cluster.
 type Account struct {
 	ID        string   `json:"id"`
 	Partition string   `json:"partition"`
@@ -56,37 +61,37 @@ type Account struct {
 	Zones     []string `json:"zones"`
 }
 
-// Network is what AWS knows of a VPC that the manifest gives by id; zero for one that the cluster makes.
+// Network describes an existing VPC that the manifest names by ID. It is zero if the cluster creates its own VPC.
 type Network struct {
 	ID      string   `json:"id,omitempty"`
 	CIDR    string   `json:"cidr,omitempty"`
 	Subnets []Subnet `json:"subnets,omitempty"`
 }
 
-// Subnet is one of a given [Network].
+// Subnet is an existing subnet of a [Network].
 type Subnet struct {
 	ID   string `json:"id"`
 	Zone string `json:"zone"`
 	CIDR string `json:"cidr"`
 }
 
-// LoadBalancer is the one in front of the API servers; zero while there is none.
+// LoadBalancer describes the API load balancer. It is zero until the load balancer exists.
 type LoadBalancer struct {
 	DNSName string `json:"dnsName"`
-	// Addresses are the private ones, and those of IPv6.
+	// Addresses are the load balancer's private IPv4 addresses and its IPv6 addresses.
 	Addresses []string `json:"addresses"`
-	// Classic tells a load balancer of the first generation.
+	// Classic is set for a Classic Load Balancer.
 	Classic bool `json:"classic,omitempty"`
 }
 
-// HostedZone is the zone of Route 53 that has the cluster's names; zero while none is known.
+// HostedZone is the Route 53 zone with the cluster's DNS names. It is zero if no zone is known.
 type HostedZone struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Private bool   `json:"private"`
 }
 
-// Image is what an image name stands for.
+// Image is the AMI that an image name resolves to.
 type Image struct {
 	ID           string `json:"id"`
 	Architecture string `json:"architecture"`

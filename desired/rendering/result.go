@@ -4,47 +4,47 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Result is what kops would make.
+// A Result is what kops would create for a [Request].
 type Result struct {
-	// KopsVersion is the version that made it, as in 1.36.2.
+	// KopsVersion is the version of kops that produced the result, such as 1.36.2.
 	KopsVersion string `json:"kopsVersion"`
-	// Groups are what the instances of each group boot from, by the group's name in the manifests. Those of
-	// Karpenter are not among them: their files are in Files.
+	// Groups has the boot configuration of each instance group, by the group's name in the manifests. Karpenter's groups are not
+	// included: their files are in Files.
 	Groups map[string]Group `json:"groups,omitempty"`
-	// Files are those of the state store that are not a group's own. The key is the path below the cluster's
-	// folder, or a whole URL for what kops keeps elsewhere.
+	// Files are the state store files that belong to no single group. The key is the path below the cluster's folder, or a full
+	// URL for a file that kops stores elsewhere.
 	Files map[string]string `json:"files,omitempty"`
-	// Public marks those of Files that must be readable without credentials.
+	// Public marks the keys of Files that must be readable without credentials.
 	Public map[string]bool `json:"public,omitempty"`
 	// Secrets are the paths of keysets and secrets that must exist before any instance boots.
 	Secrets []string `json:"secrets,omitempty"`
-	// Unseen are those keysets among Secrets of which [Request.Store] shows no certificate.
+	// Unseen lists the Secrets for which [Request.Store] has no certificate or digest.
 	Unseen []string `json:"unseen,omitempty"`
-	// Topology is what kops makes on AWS. Launch templates have no user data in it: see Groups.
+	// Topology has the AWS resources. Its launch templates have no user data, which is in Groups.
 	Topology topology.Topology `json:"topology"`
-	// Pending says why the bytes of groups and files cannot be final yet: keys that are not made, a load
-	// balancer without addresses. What is rendered then must not be written. Empty means that all is final.
+	// Pending says why Groups and Files are not final yet, for example because a keyset or the load balancer's address is
+	// missing. They must not be written unless Pending is empty.
 	Pending string `json:"pending,omitempty"`
-	// Pins are those of the container images that kops resolved, by [ImageName].
+	// Pins are the digests of the container images that kops resolved, by [ImageName].
 	Pins map[string]Pin `json:"pins,omitempty"`
-	// Problems are what kops has against the manifests; nothing else is set then.
+	// Problems are the errors that kops found in the manifests. If there are any, the result has no resources and no files.
 	Problems []Problem `json:"problems,omitempty"`
 }
 
-// A Group is what the instances of one instance group boot from.
+// A Group is the boot configuration of one instance group.
 type Group struct {
 	// Template is the name of the launch template.
 	Template string `json:"template"`
 	UserData string `json:"userData"`
-	// Files are those of the state store that only this group reads, by their path below the cluster's folder.
+	// Files are the state store files that only this group reads, by their path below the cluster's folder.
 	Files map[string]string `json:"files,omitempty"`
 }
 
-// A Problem is kops's word on a field of a manifest.
+// A Problem is an error that kops found in a manifest.
 type Problem struct {
-	// Group is the name of the instance group that it is about; empty for the cluster.
+	// Group names the instance group with the error. It is empty for the Cluster.
 	Group string `json:"group,omitempty"`
-	// Path is where it is, in kops's internal names, as in spec.networking.subnets[0].cidr; it may be empty.
+	// Path is the field in kops's internal names, such as spec.networking.subnets[0].cidr. It may be empty.
 	Path    string `json:"path,omitempty"`
 	Message string `json:"message"`
 }

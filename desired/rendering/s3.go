@@ -13,9 +13,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// serveS3 is a state store in memory. The path is BUCKET or BUCKET/KEY.
+// serveS3 implements the S3 calls of kops on an in-memory state store. path is BUCKET or BUCKET/KEY.
 func (p *proxy) serveS3(w http.ResponseWriter, r *http.Request, path string) {
-	url, query := "s3://"+path, r.URL.Query()
+	url := "s3://" + path
+	query := r.URL.Query()
 	switch {
 	case query.Has("location"), r.Method == http.MethodHead && !strings.Contains(path, "/"):
 		region := cmp.Or(p.DiscoveryRegion, p.Account.Region) // only the issuer's URL depends on a bucket's region
@@ -29,18 +30,18 @@ func (p *proxy) serveS3(w http.ResponseWriter, r *http.Request, path string) {
 		writeXML(w, http.StatusOK, element("PolicyStatus", element("IsPublic", false)))
 	case r.Method == http.MethodPut:
 		if err := p.putObject(url, r); err != nil {
-			p.fail(w, err)
+			p.abortKops(w, err)
 		}
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		if text, found, err := p.getObject(url); err != nil {
-			p.fail(w, err)
+			p.abortKops(w, err)
 		} else if !found {
 			writeS3Error(w, "NoSuchKey")
 		} else {
 			fmt.Fprint(w, text)
 		}
 	default:
-		p.fail(w, p.unknownCall("S3 "+r.Method))
+		p.abortKops(w, p.unknownCall("S3 "+r.Method))
 	}
 }
 
@@ -48,6 +49,8 @@ func writeS3Error(w http.ResponseWriter, code string) {
 	writeXML(w, http.StatusNotFound, element("Error", element("Code", code)))
 }
 
+// getObject returns the object at an S3 URL. With inventsKeysets, it records each keyset that kops reads, and returns a
+// placeholder for a missing one.
 func (p *proxy) getObject(url string) (text string, found bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,6 +68,7 @@ func (p *proxy) getObject(url string) (text string, found bool, err error) {
 	return text, found, nil
 }
 
+// putObject stores the request's body at an S3 URL. It fails once kops has written more than maxOutputBytes in total.
 func (p *proxy) putObject(url string, r *http.Request) error {
 	var body io.Reader = r.Body
 	if strings.Contains(r.Header.Get("Content-Encoding"), "aws-chunked") {
@@ -83,16 +87,18 @@ func (p *proxy) putObject(url string, r *http.Request) error {
 	if size > maxOutputBytes {
 		return fmt.Errorf("kops writes more than %d MiB to the state store", maxOutputBytes>>20)
 	}
-	p.objects[url], p.written[p.job.documents.pathOf(url)] = string(data), string(data)
+	content := string(data)
+	p.objects[url] = content
+	p.written[p.job.documents.pathOf(url)] = content
 	return nil
 }
 
-func (p *proxy) listObjects(bucket, prefix, delimiter string) markup {
+func (p *proxy) listObjects(bucket, prefix, delimiter string) xmlText {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var contents markup
+	var contents xmlText
 	for _, url := range slices.Sorted(maps.Keys(p.objects)) {
-		if rest, is := strings.CutPrefix(url, bucket+prefix); is && (delimiter == "" || !strings.Contains(rest, delimiter)) {
+		if rest, hasPrefix := strings.CutPrefix(url, bucket+prefix); hasPrefix && (delimiter == "" || !strings.Contains(rest, delimiter)) {
 			contents += element("Contents", element("Key", prefix+rest))
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A taskError has the errors of the tasks that kops would retry for ten minutes, by the task's name.
+// A taskError has the error message of each failed kops task, by task name. kops would retry these tasks for ten minutes.
 type taskError map[string]string
 
 func (e taskError) Error() string {
@@ -19,14 +19,15 @@ func (e taskError) Error() string {
 	return e[task] + " (task " + task + ")"
 }
 
-// These are lines of kops's log. It runs its tasks in rounds, and sleeps after a round in which all have failed.
+// These match lines of kops's log. kops runs its tasks in rounds, and sleeps after a round in which all have failed.
 var (
-	roundStarts = regexp.MustCompile(`\] Tasks: \d+ done`)
-	taskFails   = regexp.MustCompile(`error running task "([^"]*)" \([^)]*\): (.*)`)
-	sleepStarts = regexp.MustCompile(`\] (No progress made, sleeping|Continuing to run)`)
+	roundStartLine  = regexp.MustCompile(`\] Tasks: \d+ done`)
+	taskFailureLine = regexp.MustCompile(`error running task "([^"]*)" \([^)]*\): (.*)`)
+	sleepLine       = regexp.MustCompile(`\] (No progress made, sleeping|Continuing to run)`)
 )
 
-// A retryWatcher reads kops's log, and stops kops when it begins to sleep: nothing changes meanwhile.
+// A retryWatcher reads kops's log, and stops kops when it begins to sleep before a retry. The proxy's responses never change, so
+// a retry would fail again.
 type retryWatcher struct {
 	stop    context.CancelCauseFunc
 	partial string
@@ -37,12 +38,12 @@ func (w *retryWatcher) Write(data []byte) (int, error) {
 	w.partial += string(data)
 	end := strings.LastIndexByte(w.partial, '\n') + 1
 	for line := range strings.Lines(w.partial[:end]) {
-		switch failure := taskFails.FindStringSubmatch(line); {
+		switch failure := taskFailureLine.FindStringSubmatch(line); {
 		case failure != nil:
 			w.failed[failure[1]] = failure[2]
-		case roundStarts.MatchString(line):
+		case roundStartLine.MatchString(line):
 			w.failed = taskError{}
-		case sleepStarts.MatchString(line):
+		case sleepLine.MatchString(line):
 			w.stop(maps.Clone(w.failed))
 		}
 	}

@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An updateInput is all that `kops update cluster` is shown. It leaves out what does not affect the output, because it is the cache key.
+// An updateInput is everything that `kops update cluster` can see. It is also the cache key, so it leaves out whatever does not
+// affect the output.
 type updateInput struct {
 	Facts facts
 	// Files are the state store, by path below the cluster's folder.
@@ -38,13 +39,15 @@ type updateOutput struct {
 
 func (o updateOutput) problems() []Problem { return o.Problems }
 
-func (j *job) newUpdateInput(c created, channelImages string) (updateInput, []Problem, error) {
+// newUpdateInput builds the facts and the state store for `kops update cluster`, with placeholders for all secrets. It returns a
+// problem if a manifest contains the reserved secretPlaceholder.
+func (j *job) newUpdateInput(created createOutput, channelImages string) (updateInput, []Problem, error) {
 	r := j.request
-	in := updateInput{Files: maps.Clone(c.Files), Facts: facts{
+	in := updateInput{Files: maps.Clone(created.Files), Facts: facts{
 		Account: r.Account, Network: r.Network, LoadBalancer: r.LoadBalancer, HostedZone: r.HostedZone, DiscoveryRegion: r.DiscoveryRegion,
-		Images: j.usedImages(), InstanceTypes: r.InstanceTypes, Profiles: r.Profiles, Environment: j.environment(), Channel: channelImages, Sketch: r.Sketch,
+		Images: j.usedImages(), InstanceTypes: r.InstanceTypes, Profiles: r.Profiles, Environment: j.kopsEnvironment(), Channel: channelImages, Sketch: r.Sketch,
 	}}
-	for _, text := range c.Files {
+	for _, text := range created.Files {
 		if strings.Contains(text, secretPlaceholder) {
 			return in, []Problem{{Message: fmt.Sprintf("%q is reserved; write another value", secretPlaceholder)}}, nil
 		}
@@ -74,17 +77,18 @@ func (j *job) newUpdateInput(c created, channelImages string) (updateInput, []Pr
 	return in, nil, err
 }
 
-// usedImages hides the AMI ids from kops, which writes them only into launch templates and Karpenter's node classes. The topology has
-// an image's name instead, so a new AMI needs no new rendering.
+// usedImages returns the images that the groups use, with placeholder AMI IDs except in Karpenter's groups. kops writes the IDs
+// only into launch templates and Karpenter's node classes. The topology's launch templates have the image's name instead, so a
+// new AMI needs no new rendering.
 func (j *job) usedImages() map[string]Image {
 	images := map[string]Image{}
 	for _, g := range j.documents.groups {
-		spec := g.field("spec")
+		spec := g.mapField("spec")
 		for name, image := range j.request.Images {
 			switch {
-			case spec.text("manager") == "Karpenter" && name == spec.text("image"):
+			case spec.stringField("manager") == "Karpenter" && name == spec.stringField("image"):
 				images[name] = image
-			case images[name].ID == "" && (name == spec.text("image") || spec.text("image") == ""):
+			case images[name].ID == "" && (name == spec.stringField("image") || spec.stringField("image") == ""):
 				images[name] = placeholderImage(name, image.Architecture)
 			}
 		}
@@ -92,6 +96,7 @@ func (j *job) usedImages() map[string]Image {
 	return images
 }
 
+// placeholderImage returns an image whose AMI ID is derived from its name. A name that is an AMI ID is kept.
 func placeholderImage(name, architecture string) Image {
 	image := Image{ID: "ami-" + hashOf(name)[:17], Architecture: architecture, RootDevice: UsualDevice}
 	if strings.HasPrefix(name, "ami-") {
@@ -100,19 +105,20 @@ func placeholderImage(name, architecture string) Image {
 	return image
 }
 
+// updateCluster returns the output of `kops update cluster`, from the cache if possible. It converts kops's errors to Problems.
 func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, error) {
-	isCurrent := func(o updateOutput) bool { return j.isCurrent(ctx, o.Downloads) }
+	isCurrent := func(o updateOutput) bool { return j.areDownloadsCurrent(ctx, o.Downloads) }
 	output, err := loadOrRun(j, "update", in, isCurrent, func() (updateOutput, error) {
 		output, err := j.renderTerraform(ctx, in)
-		if _, is := errors.AsType[taskError](err); is { // two tasks that read one keyset at the same moment can fail once
+		if _, ok := errors.AsType[taskError](err); ok { // two tasks that read one keyset at the same moment can fail once
 			output, err = j.renderTerraform(ctx, in)
 		}
-		if exit, is := errors.AsType[kopsbin.ExitError](err); is {
+		if exit, ok := errors.AsType[kopsbin.ExitError](err); ok {
 			output.Problems, err = j.explainFailure(ctx, in, exit.Message)
 		}
 		return output, err
 	})
-	if task, is := errors.AsType[taskError](err); is {
+	if task, ok := errors.AsType[taskError](err); ok {
 		return updateOutput{Problems: j.parseProblems("", task.Error())}, nil
 	}
 	return output, err
@@ -120,11 +126,12 @@ func (j *job) updateCluster(ctx context.Context, in updateInput) (updateOutput, 
 
 const outDir = "out"
 
+// renderTerraform runs `kops update cluster` once. It fails if kops writes anything but secrets to the state store.
 func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput, error) {
 	p := j.newProxy(in.Facts, in.Files)
 	p.inventsKeysets = true
 	files, err := j.runUpdate(ctx, p)
-	output := p.recorded()
+	output := p.recordedOutput()
 	if err != nil {
 		return updateOutput{Downloads: output.Downloads}, err
 	}
@@ -140,7 +147,7 @@ func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput
 	return output, nil
 }
 
-// runUpdate returns the files that kops wrote.
+// runUpdate runs `kops update cluster --target=terraform` against the proxy, and returns the files by their path below --out.
 func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[string]string, error) {
 	w, err := j.newWorkspace(p)
 	if err != nil {
@@ -148,7 +155,7 @@ func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[str
 	}
 	defer w.Close()
 	args := []string{"update", "cluster", "--name=" + j.documents.cluster.name(), "--target=terraform", "--out=" + outDir, "--create-kube-config=false"}
-	if err := p.run(ctx, w, append(args, flags...)...); err != nil {
+	if err := p.runKops(ctx, w, append(args, flags...)...); err != nil {
 		return nil, err
 	}
 	files, err := readOutput(w.FS())
@@ -158,13 +165,14 @@ func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[str
 	return files, nil
 }
 
-// maxOutputBytes is some hundred times the output for a cluster with ten groups.
+// maxOutputBytes is several hundred times the output for a cluster with ten groups.
 const maxOutputBytes = 64 << 20
 
-// readOutput reads only regular files: kops could have left a pipe, or a sparse file of any size.
+// readOutput returns the files below outDir, by relative path. It reads only regular files and at most maxOutputBytes, because
+// kops could have left a pipe or a huge sparse file.
 func readOutput(workspace fs.FS) (map[string]string, error) {
 	files := map[string]string{}
-	room := int64(maxOutputBytes)
+	remaining := int64(maxOutputBytes)
 	if info, err := fs.Lstat(workspace, outDir); err != nil || !info.IsDir() {
 		return nil, errors.New("there is none")
 	}
@@ -177,8 +185,9 @@ func readOutput(workspace fs.FS) (map[string]string, error) {
 			return err
 		}
 		defer file.Close()
-		data, err := io.ReadAll(io.LimitReader(file, room))
-		if room -= int64(len(data)); room == 0 {
+		data, err := io.ReadAll(io.LimitReader(file, remaining))
+		remaining -= int64(len(data))
+		if remaining == 0 {
 			return fmt.Errorf("it is larger than %d MiB", maxOutputBytes>>20)
 		}
 		files[strings.TrimPrefix(path, outDir+"/")] = string(data)

@@ -1,7 +1,7 @@
-// Package templates answers: which manifests does kops toolbox template make of a cluster's templates and values?
+// Package templates expands a cluster's templates and values into manifests with kops toolbox template.
 //
-// A folder with a [ConfigFile] is a cluster whose manifests are generated. [ParseConfig] says which files it needs, the
-// reader of the repository collects them into an [Input], and [Expander.Expand] runs kops on that.
+// A folder with a [ConfigFile] is a cluster whose manifests are generated. [ParseConfig] returns the files that it needs, the
+// caller reads them from the repository into an [Input], and [Expander.Expand] runs kops on that.
 package templates
 
 import (
@@ -16,7 +16,8 @@ import (
 // ConfigFile is the name of the file that holds the arguments of kops toolbox template.
 const ConfigFile = "quorate-template.yaml"
 
-// OutputName stands for the expanded text in a problem. Its lines are those that quorate render prints.
+// OutputName returns the file name that problems use for the expanded text of a [ConfigFile]. Their line numbers refer to the
+// output of quorate render.
 func OutputName(config string) string { return config + " (quorate render)" }
 
 // A File is a file of the repository.
@@ -25,7 +26,7 @@ type File struct {
 	Data []byte
 }
 
-// An Input is all that the manifests of one cluster are generated from.
+// An Input has everything that the manifests of one cluster are generated from.
 type Input struct {
 	// Config is the path of the [ConfigFile].
 	Config string
@@ -41,11 +42,11 @@ type Input struct {
 
 // A Reference is a file or folder that a [ConfigFile] names.
 type Reference struct {
-	// Path is from the root of the repository. It starts with ".." if it leads out of it.
+	// Path is relative to the root of the repository. It starts with ".." if it points outside the repository.
 	Path string
-	// Into is the list of the [Input] that its files belong in.
+	// Into points to the list in the [Input] that the caller appends the files to.
 	Into *[]File
-	// At is where it is written, as an error without a message.
+	// At is the position of the reference in the [ConfigFile], as an error whose message the caller can fill in.
 	At kopsspec.Problem
 }
 
@@ -61,16 +62,16 @@ type configDocument struct {
 }
 
 var (
-	clusterName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
-	clusterLine = regexp.MustCompile(`(?m)^cluster: *["']?([^\s"']+)`)
-	version     = regexp.MustCompile(`^\d+\.\d+\.\d+(-[0-9a-z.]+)?$`)
+	clusterName       = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
+	clusterLine       = regexp.MustCompile(`(?m)^cluster: *["']?([^\s"']+)`)
+	kopsVersionSyntax = regexp.MustCompile(`^\d+\.\d+\.\d+(-[0-9a-z.]+)?$`)
 )
 
 // maxReferences bounds each list of a [ConfigFile].
 const maxReferences = 100
 
-// ParseConfig reads a [ConfigFile]. The input has no files yet: the caller reads those of the references. It has the
-// cluster's name even if there are problems, so that a broken file is not taken for a deleted cluster.
+// ParseConfig parses a [ConfigFile]. The returned input has no files yet: the caller reads them from the references. The input
+// has the cluster's name even if there are problems, so that a broken file is not mistaken for a deleted cluster.
 func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	in := &Input{Config: config.Path}
 	var doc configDocument
@@ -94,7 +95,7 @@ func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	if len(doc.Templates) == 0 {
 		r.Errorf("templates", "list at least one template, as in templates: [../../templates/cluster.yaml]")
 	}
-	if doc.KopsVersion != "" && !version.MatchString(doc.KopsVersion) {
+	if doc.KopsVersion != "" && !kopsVersionSyntax.MatchString(doc.KopsVersion) {
 		r.Errorf("kopsVersion", "write a whole version of kops, such as 1.36.2")
 	}
 	var references []Reference

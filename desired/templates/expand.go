@@ -19,12 +19,12 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// An ExpandFunc is [Expander.Expand] with a context.
+// An ExpandFunc is [Expander.Expand] bound to a context.
 type ExpandFunc func(Input) ([]byte, []kopsspec.Problem, error)
 
 // An Expander runs kops toolbox template. It is safe for concurrent use.
 type Expander struct {
-	// Find returns the kops of a version; [kopsbin.Finder.Find] does.
+	// Find returns the kops binary of a version. It is usually [kopsbin.Finder.Find].
 	Find func(ctx context.Context, version string) (kopsbin.Binary, error)
 	// Cache holds the results by kops binary and input.
 	Cache *durable.Cache
@@ -33,28 +33,28 @@ type Expander struct {
 	failures map[string]failure
 }
 
-// A failure is a run of kops that ended without a verdict.
+// A failure is a run of kops that produced neither manifests nor a template error, for example because it timed out.
 type failure struct {
 	err     error
 	retryAt time.Time
 }
 
 const (
-	// expandTimeout is 300 times what a usual template takes.
+	// expandTimeout is about 300 times the duration of a typical expansion.
 	expandTimeout = 30 * time.Second
-	// retryFactor is how many times its own duration a failed run is not repeated: a template that never ends must not keep
-	// the service busy.
+	// retryFactor sets the backoff after a failed run, as a multiple of that run's duration. A template that never finishes
+	// must not keep the service busy.
 	retryFactor = 30
 )
 
-// result is what the cache holds.
+// A result is the cached outcome of an expansion.
 type result struct {
 	Text     []byte             `json:"text,omitempty"`
 	Problems []kopsspec.Problem `json:"problems,omitempty"`
 }
 
-// Expand returns the manifests, or the problems of the input's files. An error means that kops could not be run to its end,
-// so another try may succeed.
+// Expand returns the expanded manifests, or the problems of the input's files. An error means that kops could not be run or did
+// not finish, so a retry may succeed.
 func (e *Expander) Expand(ctx context.Context, in Input) ([]byte, []kopsspec.Problem, error) {
 	if problems := checkFunctions(in); len(problems) > 0 {
 		return nil, problems, nil
@@ -63,8 +63,8 @@ func (e *Expander) Expand(ctx context.Context, in Input) ([]byte, []kopsspec.Pro
 	if err != nil {
 		return nil, nil, err
 	}
-	question, _ := json.Marshal(in) // it is plain data
-	key := fmt.Sprintf("%x", sha256.Sum256(append(question, binary.Digest...)))
+	encoded, _ := json.Marshal(in) // it is plain data
+	key := fmt.Sprintf("%x", sha256.Sum256(append(encoded, binary.Digest...)))
 	var r result
 	if !e.Cache.Load(key, &r) {
 		if r, err = e.runWithBackoff(ctx, key, binary, in); err != nil {
@@ -75,6 +75,7 @@ func (e *Expander) Expand(ctx context.Context, in Input) ([]byte, []kopsspec.Pro
 	return r.Text, r.Problems, nil
 }
 
+// runWithBackoff runs kops. If a run with the same cache key failed recently, it returns that error instead.
 func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbin.Binary, in Input) (result, error) {
 	start := time.Now()
 	e.mu.Lock()
@@ -96,7 +97,8 @@ func (e *Expander) runWithBackoff(ctx context.Context, key string, binary kopsbi
 	return r, err
 }
 
-// runKops gives kops no network, no channel and no file but those of the input.
+// runKops runs kops toolbox template in a sandbox with no network, no channel, and only the files of the input. Template errors
+// become problems in the result.
 func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, error) {
 	workspace, err := binary.NewWorkspace()
 	if err != nil {
@@ -105,24 +107,25 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	defer workspace.Close()
 	workspace.Timeout = expandTimeout
 	args := []string{"toolbox", "template", "--name=" + in.Cluster, "--channel=none", fmt.Sprint("--fail-on-missing=", !in.AllowMissing)}
-	for flag, files := range in.byFlag() {
+	for flag, files := range in.filesByFlag() {
 		if len(files) > 0 && flag != "values" {
 			args = append(args, "--"+flag+"="+flag)
 		}
 		for i, f := range files {
-			// kops reads a folder in the order of the names, and a snippet goes by its own.
+			// kops reads a folder in name order, so numbered subfolders keep the order. The base name stays, because it names a
+			// snippet.
 			name := fmt.Sprintf("%s/%06d/%s", flag, i, path.Base(f.Path))
 			if err := workspace.Write(name, f.Data); err != nil {
 				return result{}, err
 			}
-			if flag == "values" { // kops before 1.36 reads no folder of them. The flag is a line of CSV.
+			if flag == "values" { // Before 1.36, kops accepts no folder for --values. It parses the flag as CSV.
 				args = append(args, `--values="`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 			}
 		}
 	}
 	out, err := workspace.Run(ctx, args...)
-	if refusal, refused := errors.AsType[kopsbin.ExitError](err); refused && strings.HasPrefix(refusal.Message, "unable ") {
-		return result{Problems: []kopsspec.Problem{in.locate(refusal.Message)}}, nil
+	if exitErr, exited := errors.AsType[kopsbin.ExitError](err); exited && strings.HasPrefix(exitErr.Message, "unable ") {
+		return result{Problems: []kopsspec.Problem{in.problemFromKopsError(exitErr.Message)}}, nil
 	}
 	if err == nil && len(out.Stdout) > kopsspec.MaxBytes {
 		message := fmt.Sprintf("the templates expand to more than %d bytes; check their loops", kopsspec.MaxBytes)
@@ -131,7 +134,8 @@ func runKops(ctx context.Context, binary kopsbin.Binary, in Input) (result, erro
 	return result{Text: out.Stdout}, err
 }
 
-func (in Input) byFlag() map[string][]File {
+// filesByFlag returns the input's files, keyed by the flag of kops toolbox template that takes them.
+func (in Input) filesByFlag() map[string][]File {
 	return map[string][]File{"template": in.Templates, "values": in.Values, "snippets": in.Snippets}
 }
 
@@ -142,8 +146,8 @@ var (
 	yamlPosition     = regexp.MustCompile(`(?s)yaml: line (\d+): (.*)`)
 )
 
-// locate finds the file and line of the repository that an error of kops is about.
-func (in Input) locate(message string) kopsspec.Problem {
+// problemFromKopsError converts an error message of kops to a problem at the corresponding file and line of the repository.
+func (in Input) problemFromKopsError(message string) kopsspec.Problem {
 	number := func(digits string) int {
 		n, _ := strconv.Atoi(digits) // 0 if it is absent
 		return n
@@ -151,7 +155,7 @@ func (in Input) locate(message string) kopsspec.Problem {
 	file := in.Config
 	isValues := false
 	if match := workspaceFile.FindStringSubmatch(message); match != nil {
-		if files := in.byFlag()[match[1]]; number(match[2]) < len(files) {
+		if files := in.filesByFlag()[match[1]]; number(match[2]) < len(files) {
 			file = files[number(match[2])].Path
 			isValues = match[1] == "values"
 			message = match[3]

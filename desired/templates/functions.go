@@ -13,14 +13,15 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// mainTemplate is kops's name for the template that it expands; snippets go by their file names.
+// mainTemplate is kops's name for the template that it expands. Snippets are named after their files.
 const mainTemplate = "mainTemplate"
 
-// unstableFunctions are those of kops and Sprig whose result is not decided by their arguments. With one of them a restart
-// or another replica would change the cluster without a commit. No function evaluates text, so each use is in the source.
+// unstableFunctions are the template functions of kops and Sprig whose result does not depend only on their arguments. With one
+// of them, a restart or another replica could change the cluster without a commit. No function evaluates text as a template, so
+// checking the source finds every use.
 var unstableFunctions = []struct {
-	name *regexp.Regexp
-	why  string
+	name        *regexp.Regexp
+	explanation string
 }{
 	{regexp.MustCompile(`^Channel`), "reads kops's channel, which changes outside Git; write the version or image in a values file"},
 	{regexp.MustCompile(`^(env|expandenv)$`), "reads the environment, which is not in Git; write the value in a values file"},
@@ -29,7 +30,8 @@ var unstableFunctions = []struct {
 	{regexp.MustCompile(`^(rand[A-Z].*|gen[A-Z].*|uuidv4|shuffle|bcrypt|htpasswd|encryptAES)$`), "has a random result; write the value in a values file"},
 }
 
-// checkFunctions finds what would make two expansions of the same files differ. Syntax errors are left to kops.
+// checkFunctions reports everything that could make two expansions of the same files differ: unstable functions, unsorted keys
+// or values, and templates that are defined twice. It also reports files that do not parse.
 func checkFunctions(in Input) (problems []kopsspec.Problem) {
 	definedIn := map[string]string{}
 	for i, f := range slices.Concat(in.Templates, in.Snippets) {
@@ -48,10 +50,14 @@ func checkFunctions(in Input) (problems []kopsspec.Problem) {
 		for _, defined := range slices.Sorted(maps.Keys(trees)) {
 			root := trees[defined].Root
 			c.walk(root)
+			if !isSnippet {
+				continue
+			}
 			// kops parses snippets in no fixed order, and the last definition wins.
-			if other, twice := definedIn[defined]; isSnippet && (defined == mainTemplate || twice && path.Base(other) != name) {
+			other, isDefined := definedIn[defined]
+			if defined == mainTemplate || isDefined && path.Base(other) != name {
 				c.report(root, fmt.Sprintf("%.60q is defined in another file, too; rename it", defined))
-			} else if isSnippet {
+			} else {
 				definedIn[defined] = f.Path
 			}
 		}
@@ -65,6 +71,7 @@ const maxProblems = 50
 
 var syntaxError = regexp.MustCompile(`(?s)^template: .*?:(\d+): (.*)`)
 
+// syntaxProblem converts an error message of the template parser to a problem at the line that it names.
 func syntaxProblem(file, message string) kopsspec.Problem {
 	line := 1
 	if match := syntaxError.FindStringSubmatch(message); match != nil {
@@ -78,11 +85,12 @@ func newProblem(file string, line, column int, message string) kopsspec.Problem 
 	return kopsspec.Problem{File: file, Line: line, Column: column, Severity: kopsspec.Error, Message: fmt.Sprintf("%.500s", message), Syntax: true}
 }
 
+// A functionChecker walks the parse tree of one file and reports calls of functions with unstable results.
 type functionChecker struct {
 	file     File
 	problems []kopsspec.Problem
-	// sorted counts the pipelines around the current node that call sortAlpha.
-	sorted int
+	// sortAlphaDepth is the number of enclosing pipelines that call sortAlpha.
+	sortAlphaDepth int
 }
 
 func (c *functionChecker) report(at parse.Node, message string) {
@@ -133,8 +141,8 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 		function, ok := command.Args[0].(*parse.IdentifierNode)
 		return ok && function.Ident == "sortAlpha"
 	}) {
-		c.sorted++
-		defer func() { c.sorted-- }()
+		c.sortAlphaDepth++
+		defer func() { c.sortAlphaDepth-- }()
 	}
 	for _, command := range n.Cmds {
 		for _, argument := range command.Args {
@@ -144,12 +152,12 @@ func (c *functionChecker) walkPipeline(n *parse.PipeNode) {
 }
 
 func (c *functionChecker) checkCall(n *parse.IdentifierNode) {
-	if (n.Ident == "keys" || n.Ident == "values") && c.sorted == 0 {
+	if (n.Ident == "keys" || n.Ident == "values") && c.sortAlphaDepth == 0 {
 		c.report(n, fmt.Sprintf("the function %s returns a list in random order; write %[1]s … | sortAlpha", n.Ident))
 	}
 	for _, f := range unstableFunctions {
 		if f.name.MatchString(n.Ident) {
-			c.report(n, fmt.Sprintf("the function %.60s %s", n.Ident, f.why))
+			c.report(n, fmt.Sprintf("the function %.60s %s", n.Ident, f.explanation))
 		}
 	}
 }

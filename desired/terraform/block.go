@@ -14,18 +14,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A block is a resource, or a block nested in one. It records what has been read, so that the rest can be reported.
-// A getter returns the zero value for an attribute that is missing, and records a problem for one that it cannot read.
+// A block is a Terraform resource, or a block nested in one. It records which attributes have been read, so that the others can
+// be reported as unsupported. Getters return the zero value for a missing attribute, and record a problem for an invalid one.
 type block struct {
 	*config
-	kind, label string
-	path        string // as in aws_launch_template.metadata_options
-	body        *hclsyntax.Body
-	read        map[string]bool
-	nested      []*block
+	resourceType, label string
+	path                string // as in aws_launch_template.metadata_options
+	body                *hclsyntax.Body
+	read                map[string]bool
+	nested              []*block
 }
 
-func (b *block) address() string { return b.kind + "." + b.label }
+func (b *block) address() string { return b.resourceType + "." + b.label }
 
 func (b *block) markRead(names ...string) {
 	if b.read == nil {
@@ -36,8 +36,10 @@ func (b *block) markRead(names ...string) {
 	}
 }
 
+// reportUnread records a problem for each attribute and nested block that no converter has read, or a single problem if the
+// whole resource is unread.
 func (b *block) reportUnread() {
-	if b.read == nil && b.path == b.kind {
+	if b.read == nil && b.path == b.resourceType {
 		b.problems = append(b.problems, "the resource "+b.address())
 		return
 	}
@@ -56,38 +58,38 @@ func (b *block) reportUnread() {
 	}
 }
 
-func (b *block) reportValue(name string) {
+func (b *block) reportUnsupportedValue(name string) {
 	b.problems = append(b.problems, fmt.Sprintf("the value of %s.%s in %s", b.path, name, b.label))
 }
 
-func (b *block) has(name string) bool { return b.body.Attributes[name] != nil }
+func (b *block) hasAttr(name string) bool { return b.body.Attributes[name] != nil }
 
-// expression is nil for a missing attribute.
+// expression marks an attribute as read and returns its expression, or nil if it is missing.
 func (b *block) expression(name string) hclsyntax.Expression {
 	b.markRead(name)
-	if !b.has(name) {
+	if !b.hasAttr(name) {
 		return nil
 	}
 	return b.body.Attributes[name].Expr
 }
 
-// blocks are the nested blocks of a type. Call it once for each type.
-func (b *block) blocks(name string) (found []*block) {
+// nestedBlocks returns the nested blocks of a type. Call it only once per type, because each call tracks its reads separately.
+func (b *block) nestedBlocks(name string) (found []*block) {
 	b.markRead(name)
 	for _, nested := range b.body.Blocks {
 		if nested.Type == name {
-			found = append(found, &block{config: b.config, kind: b.kind, label: b.label, path: b.path + "." + name, body: nested.Body})
+			found = append(found, &block{config: b.config, resourceType: b.resourceType, label: b.label, path: b.path + "." + name, body: nested.Body})
 		}
 	}
 	b.nested = append(b.nested, found...)
 	return found
 }
 
-// child is the only nested block of a type, or an empty one.
-func (b *block) child(name string) *block {
-	found := b.blocks(name)
+// nestedBlock returns the single nested block of a type, or an empty block if there is none. More than one is a problem.
+func (b *block) nestedBlock(name string) *block {
+	found := b.nestedBlocks(name)
 	if len(found) > 1 {
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 	}
 	if len(found) == 0 {
 		return &block{config: b.config, body: &hclsyntax.Body{}}
@@ -95,82 +97,87 @@ func (b *block) child(name string) *block {
 	return found[0]
 }
 
-func (b *block) empty() bool { return len(b.body.Attributes)+len(b.body.Blocks) == 0 }
+func (b *block) isEmpty() bool { return len(b.body.Attributes)+len(b.body.Blocks) == 0 }
 
-// evaluate converts a constant as Terraform does, so that "30" is a number.
-func evaluate[T any](b *block, name string, e hclsyntax.Expression, wanted cty.Type) (result T) {
+// evaluateConstant converts a constant expression as Terraform does, so that "30" is a valid number. name is the attribute to
+// report if that fails.
+func evaluateConstant[T any](b *block, name string, e hclsyntax.Expression, wanted cty.Type) (result T) {
 	if e == nil {
 		return result
 	}
 	value, diagnostics := e.Value(nil)
 	if diagnostics.HasErrors() {
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 		return result
 	}
 	if value, err := convert.Convert(value, wanted); err != nil || gocty.FromCtyValue(value, &result) != nil {
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 	}
 	return result
 }
 
-func (b *block) text(name string) string {
-	return evaluate[string](b, name, b.expression(name), cty.String)
+func (b *block) stringAttr(name string) string {
+	return evaluateConstant[string](b, name, b.expression(name), cty.String)
 }
-func (b *block) number(name string) int {
-	return evaluate[int](b, name, b.expression(name), cty.Number)
+func (b *block) intAttr(name string) int {
+	return evaluateConstant[int](b, name, b.expression(name), cty.Number)
 }
-func (b *block) flag(name string) bool { return evaluate[bool](b, name, b.expression(name), cty.Bool) }
+func (b *block) boolAttr(name string) bool {
+	return evaluateConstant[bool](b, name, b.expression(name), cty.Bool)
+}
 
-func (b *block) texts(name string) []string {
-	return evaluate[[]string](b, name, b.expression(name), cty.List(cty.String))
+func (b *block) stringsAttr(name string) []string {
+	return evaluateConstant[[]string](b, name, b.expression(name), cty.List(cty.String))
 }
 
 func (b *block) tags() topology.Tags {
-	return evaluate[map[string]string](b, "tags", b.expression("tags"), cty.Map(cty.String))
+	return evaluateConstant[map[string]string](b, "tags", b.expression("tags"), cty.Map(cty.String))
 }
 
-func (b *block) numberOr(name string, otherwise int) int {
-	if !b.has(name) {
+func (b *block) intAttrOr(name string, otherwise int) int {
+	if !b.hasAttr(name) {
 		return otherwise
 	}
-	return b.number(name)
+	return b.intAttr(name)
 }
 
-// expect accepts an attribute that Quorate always applies with one value.
-func (b *block) expect(name, value string) {
-	if b.has(name) && b.text(name) != value {
-		b.reportValue(name)
+// expectValue records a problem if the attribute is set to anything but value, the only one that Quorate applies.
+func (b *block) expectValue(name, value string) {
+	if b.hasAttr(name) && b.stringAttr(name) != value {
+		b.reportUnsupportedValue(name)
 	}
 }
 
-// file is the content of the file that an attribute names: file("${path.module}/data/NAME").
-func (b *block) file(name string) string {
+// fileAttr returns the content of the file that an attribute names, as in file("${path.module}/data/NAME").
+func (b *block) fileAttr(name string) string {
 	e := b.expression(name)
 	if e == nil {
 		return ""
 	}
-	if call, is := e.(*hclsyntax.FunctionCallExpr); is && len(call.Args) == 1 && (call.Name == "file" || call.Name == "filebase64") {
-		path := evaluate[string](b, name, call.Args[0], cty.String)
+	call, isCall := e.(*hclsyntax.FunctionCallExpr)
+	readsFile := isCall && (call.Name == "file" || call.Name == "filebase64")
+	if readsFile && len(call.Args) == 1 {
+		path := evaluateConstant[string](b, name, call.Args[0], cty.String)
 		if content, found := b.Files[strings.TrimPrefix(path, "${path.module}/")]; found {
 			return content
 		}
 	}
-	b.reportValue(name)
+	b.reportUnsupportedValue(name)
 	return ""
 }
 
-// target is the resource that an expression such as aws_vpc.example.id refers to; nil for another expression.
-func (b *block) target(e hclsyntax.Expression) *block {
-	if reference, is := e.(*hclsyntax.ScopeTraversalExpr); is && len(reference.Traversal) > 1 {
-		if label, is := reference.Traversal[1].(hcl.TraverseAttr); is {
+// referencedBlock returns the resource that an expression such as aws_vpc.example.id refers to, or nil for any other expression.
+func (b *block) referencedBlock(e hclsyntax.Expression) *block {
+	if reference, ok := e.(*hclsyntax.ScopeTraversalExpr); ok && len(reference.Traversal) > 1 {
+		if label, ok := reference.Traversal[1].(hcl.TraverseAttr); ok {
 			return b.byAddress[reference.Traversal.RootName()+"."+label.Name]
 		}
 	}
 	return nil
 }
 
-// kinds are those of the resource types that others refer to.
-var kinds = map[string]topology.Kind{
+// referencedKinds maps each Terraform resource type that other resources refer to, to its kind in the topology.
+var referencedKinds = map[string]topology.Kind{
 	"aws_autoscaling_group": topology.KindAutoScalingGroup, "aws_egress_only_internet_gateway": topology.KindEgressOnlyGateway,
 	"aws_eip": topology.KindElasticIP, "aws_elb": topology.KindClassicELB, "aws_iam_instance_profile": topology.KindInstanceProfile,
 	"aws_iam_role": topology.KindIAMRole, "aws_internet_gateway": topology.KindInternetGateway, "aws_key_pair": topology.KindKeyPair,
@@ -179,62 +186,65 @@ var kinds = map[string]topology.Kind{
 	"aws_subnet": topology.KindSubnet, "aws_vpc": topology.KindVPC, "aws_vpc_dhcp_options": topology.KindDHCPOptions,
 }
 
-// name is that of a resource in the topology, which is the name of kops's task.
-func (b *block) name() string {
+// resourceName returns the resource's name in the topology, which is the name of its kops task.
+func (b *block) resourceName() string {
 	switch {
-	case b.kind == "aws_subnet":
+	case b.resourceType == "aws_subnet":
 		return subnetName(b)
-	case b.kind == "aws_eip":
+	case b.resourceType == "aws_eip":
 		return elasticIPName(b)
-	case b.kind == "aws_key_pair":
-		return b.text("key_name")
-	case b.has("name") && b.kind != "aws_lb" && b.kind != "aws_elb":
-		return b.text("name")
+	case b.resourceType == "aws_key_pair":
+		return b.stringAttr("key_name")
+	case b.hasAttr("name") && b.resourceType != "aws_lb" && b.resourceType != "aws_elb":
+		return b.stringAttr("name")
 	}
 	return b.tags()[topology.TagName]
 }
 
-// A sharedFunc resolves the id of a resource that exists already. Nil means that only the cluster's own resources are expected.
-type sharedFunc func(id string) topology.Ref
+// A sharedResolver returns the reference for the ID of an existing resource. A nil resolver means that only references to the
+// cluster's own resources are supported.
+type sharedResolver func(id string) topology.Ref
 
-func (b *block) resolve(name string, e hclsyntax.Expression, shared sharedFunc) topology.Ref {
-	target := b.target(e)
+// resolveRef converts an expression in the attribute name to a reference. The expression is either a Terraform reference, or a
+// literal ID that shared resolves.
+func (b *block) resolveRef(name string, e hclsyntax.Expression, shared sharedResolver) topology.Ref {
+	target := b.referencedBlock(e)
 	switch {
 	case e == nil:
 		return topology.Ref{}
-	case target != nil && kinds[target.kind] != "":
-		return topology.Ref{Kind: kinds[target.kind], Name: target.name()}
+	case target != nil && referencedKinds[target.resourceType] != "":
+		return topology.Ref{Kind: referencedKinds[target.resourceType], Name: target.resourceName()}
 	case shared == nil:
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 		return topology.Ref{}
 	}
-	return shared(evaluate[string](b, name, e, cty.String))
+	return shared(evaluateConstant[string](b, name, e, cty.String))
 }
 
-func (b *block) ref(name string, shared sharedFunc) topology.Ref {
-	return b.resolve(name, b.expression(name), shared)
+func (b *block) refAttr(name string, shared sharedResolver) topology.Ref {
+	return b.resolveRef(name, b.expression(name), shared)
 }
 
-// refs are sorted.
-func (b *block) refs(name string, shared sharedFunc) (refs []topology.Ref) {
+// refsAttr returns the references in a list attribute, sorted.
+func (b *block) refsAttr(name string, shared sharedResolver) (refs []topology.Ref) {
 	switch list := b.expression(name).(type) {
 	case nil:
 	case *hclsyntax.TupleConsExpr:
 		for _, e := range list.Exprs {
-			refs = append(refs, b.resolve(name, e, shared))
+			refs = append(refs, b.resolveRef(name, e, shared))
 		}
 	default:
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 	}
 	return topology.SortRefs(refs)
 }
 
-// byID names a shared resource by its id.
-func byID(kind topology.Kind) sharedFunc {
+// byID returns a resolver that uses the ID of a shared resource as its name.
+func byID(kind topology.Kind) sharedResolver {
 	return func(id string) topology.Ref { return topology.Ref{Kind: kind, Name: id} }
 }
 
-// parsePrefix returns the zero value for a text that is no CIDR.
+// parsePrefix parses a CIDR and clears its host bits. It returns the zero value for an invalid one.
 func parsePrefix(text string) netip.Prefix {
 	p, _ := netip.ParsePrefix(text)
 	return p.Masked()

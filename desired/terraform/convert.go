@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ConfigFile is the name of the configuration among the files that kops writes.
+// ConfigFile is the name of the Terraform configuration file that kops writes.
 const ConfigFile = "kubernetes.tf"
 
-// Input is one run of kops.
+// Input is the output of one kops run, with the context that is needed to convert it.
 type Input struct {
 	// Files are what kops wrote, by their path below --out: [ConfigFile] and data/….
 	Files     map[string]string
@@ -26,7 +26,7 @@ type Input struct {
 	Images map[string]string
 }
 
-// Output is all that kops would create.
+// Output is everything that kops would create.
 type Output struct {
 	// Topology has the AWS resources. Its launch templates have no user data.
 	Topology topology.Topology
@@ -43,7 +43,8 @@ type Object struct {
 	Public  bool
 }
 
-// converters are by Terraform resource type. Types that are part of another resource, such as aws_route, are read with it.
+// converters has the converter for each Terraform resource type. A type that belongs to another resource, such as aws_route, is
+// read by that resource's converter.
 var converters = map[string]func(*block) topology.Resource{
 	"aws_autoscaling_group":               convertAutoScalingGroup,
 	"aws_autoscaling_lifecycle_hook":      convertLifecycleHook,
@@ -72,7 +73,7 @@ var converters = map[string]func(*block) topology.Resource{
 	"aws_vpc_ipv4_cidr_block_association": convertVPCCIDR,
 }
 
-// A config is a parsed configuration and what has been converted of it.
+// A config is a parsed Terraform configuration, with the results of its conversion so far.
 type config struct {
 	Input
 	resources []*block
@@ -82,7 +83,8 @@ type config struct {
 	problems  []string
 }
 
-// Convert reads what kops wrote. The error names every resource type and attribute that this package does not know.
+// Convert converts kops's Terraform output. The error names every resource type and attribute that this package does not
+// support.
 func Convert(in Input) (Output, error) {
 	c := &config{Input: in, byAddress: map[string]*block{}, converted: map[topology.Ref]topology.Resource{}, userData: map[string]string{}}
 	if err := c.parse(); err != nil {
@@ -92,21 +94,22 @@ func Convert(in Input) (Output, error) {
 	c.addSharedVPC()
 	c.addSharedSubnets()
 	for _, b := range c.resources {
-		switch b.kind {
+		switch b.resourceType {
 		case "aws_s3_object":
 			out.Objects = append(out.Objects, convertObject(b))
 		case "aws_route53_record", "aws_route53_zone_association":
 			checkDNS(b)
 		default:
-			if convert := converters[b.kind]; convert != nil {
-				c.add(convert(b))
+			if convert := converters[b.resourceType]; convert != nil {
+				c.addResource(convert(b))
 			}
 		}
 	}
 	for _, b := range c.resources {
 		b.reportUnread()
 	}
-	if slices.Sort(c.problems); len(c.problems) > 0 {
+	if len(c.problems) > 0 {
+		slices.Sort(c.problems)
 		return Output{}, fmt.Errorf("this version of Quorate cannot apply %s; update Quorate, or use an older kops", strings.Join(slices.Compact(c.problems), ", "))
 	}
 	var resources []topology.Resource
@@ -118,17 +121,19 @@ func Convert(in Input) (Output, error) {
 	return out, err
 }
 
-// add keeps the first resource of a name: a shared resource is added wherever something refers to it.
-func (c *config) add(r topology.Resource) topology.Ref {
+// addResource adds a resource unless its reference exists already, and returns the reference. Duplicates are normal, because a
+// shared resource is added wherever something refers to it.
+func (c *config) addResource(r topology.Resource) topology.Ref {
 	if _, exists := c.converted[r.Ref()]; !exists {
 		c.converted[r.Ref()] = r
 	}
 	return r.Ref()
 }
 
-// escapeTemplates makes every string literal: kops does not escape ${ in a tag, and uses it itself only for path.module.
+// escapeTemplates disables HCL interpolation. kops does not escape ${ in tags, and uses it itself only for path.module.
 var escapeTemplates = strings.NewReplacer("${", "$${", "%{", "%%{")
 
+// parse parses ConfigFile into c.resources and c.byAddress.
 func (c *config) parse() error {
 	text, found := c.Files[ConfigFile]
 	if !found {
@@ -144,8 +149,9 @@ func (c *config) parse() error {
 	for _, b := range file.Body.(*hclsyntax.Body).Blocks {
 		switch {
 		case b.Type == "resource" && len(b.Labels) == 2:
-			resource := &block{config: c, kind: b.Labels[0], label: b.Labels[1], path: b.Labels[0], body: b.Body}
-			c.resources, c.byAddress[resource.address()] = append(c.resources, resource), resource
+			resource := &block{config: c, resourceType: b.Labels[0], label: b.Labels[1], path: b.Labels[0], body: b.Body}
+			c.resources = append(c.resources, resource)
+			c.byAddress[resource.address()] = resource
 		case !slices.Contains([]string{"data", "locals", "output", "provider", "terraform"}, b.Type): // these create nothing
 			c.problems = append(c.problems, "the Terraform block "+b.Type)
 		}
@@ -153,17 +159,17 @@ func (c *config) parse() error {
 	return nil
 }
 
-// referrers are the resources of a type whose attribute refers to target.
-func (c *config) referrers(kind, attribute string, target *block) (found []*block) {
+// findReferrers returns the resources of a type whose attribute refers to target.
+func (c *config) findReferrers(resourceType, attribute string, target *block) (found []*block) {
 	for _, b := range c.resources {
-		if b.kind == kind && b.target(b.expression(attribute)) == target {
+		if b.resourceType == resourceType && b.referencedBlock(b.expression(attribute)) == target {
 			found = append(found, b)
 		}
 	}
 	return found
 }
 
-// labelOf is the label that kops gives the resource of a task.
+// labelOf returns the Terraform label that kops derives from the name of a task.
 func labelOf(task string) string {
 	if task != "" && task[0] >= '0' && task[0] <= '9' {
 		task = "prefix_" + task
@@ -171,4 +177,4 @@ func labelOf(task string) string {
 	return strings.NewReplacer(".", "-", "/", "--", ":", "_").Replace(task)
 }
 
-func sorted(list []string) []string { return slices.Sorted(slices.Values(list)) }
+func sortedCopy(list []string) []string { return slices.Sorted(slices.Values(list)) }

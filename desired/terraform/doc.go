@@ -1,6 +1,7 @@
-// Package terraform answers one question: which topology is in the output of `kops update cluster --target=terraform`?
+// Package terraform converts the output of `kops update cluster --target=terraform` to a topology.
 //
-// Terraform itself is never run. [Convert] reads every resource and attribute, with one file for each kind, and fails on
-// any that it does not know: a newer kops must not be applied in part. What kops applies directly but leaves out of this
-// output, such as the tags of shared subnets, is derived from the manifests; docs/adr/0035-kops-runs-unmodified.md lists it.
+// Terraform itself is never run. [Convert] reads every resource and attribute, with one file for each kind. It fails on any that
+// it does not know, so that the output of a newer kops is never applied in part. Some things that kops applies directly are
+// missing from this output, such as the tags of shared subnets. They are derived from the manifests, and listed in
+// docs/adr/0035-kops-runs-unmodified.md.
 package terraform

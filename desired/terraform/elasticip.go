@@ -2,17 +2,19 @@ package terraform
 
 import "github.com/quorate/quorate/topology"
 
-// convertElasticIP corrects kops's Terraform output, which allocates a new address for a subnet with publicIP.
+// convertElasticIP treats an address without a Name tag as shared. For a subnet with publicIP, kops's Terraform output wrongly
+// allocates a new address.
 func convertElasticIP(b *block) topology.Resource {
-	b.expect("domain", "vpc")
-	b.expect("vpc", "true")
-	ip := topology.ElasticIP{Name: b.name(), Tags: b.tags(), Ownership: topology.Owned}
+	b.expectValue("domain", "vpc")
+	b.expectValue("vpc", "true")
+	ip := topology.ElasticIP{Name: b.resourceName(), Tags: b.tags(), Ownership: topology.Owned}
 	if ip.Tags[topology.TagName] == "" {
 		ip.Ownership = topology.Shared
 	}
 	return ip
 }
 
+// elasticIPName returns the Name tag of an address or, if it has none, the publicIP of the subnet in its zone.
 func elasticIPName(b *block) string {
 	name := b.tags()[topology.TagName]
 	for _, s := range b.Manifests.cluster.Spec.Subnets {
@@ -24,5 +26,5 @@ func elasticIPName(b *block) string {
 }
 
 func (c *config) sharedElasticIP(allocation string) topology.Ref {
-	return c.add(topology.ElasticIP{Name: allocation, Tags: c.sharedTags(), Ownership: topology.Shared})
+	return c.addResource(topology.ElasticIP{Name: allocation, Tags: c.sharedTags(), Ownership: topology.Shared})
 }

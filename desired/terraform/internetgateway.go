@@ -3,14 +3,15 @@ package terraform
 import "github.com/quorate/quorate/topology"
 
 func convertInternetGateway(b *block) topology.Resource {
-	return topology.InternetGateway{Name: b.name(), VPC: b.vpc(), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.InternetGateway{Name: b.resourceName(), VPC: b.vpcAttr(), Tags: b.tags(), Ownership: topology.Owned}
 }
 
-// sharedInternetGateway is named like its VPC, which has at most one. It is expected only where a route needs it.
+// sharedInternetGateway returns the reference to an existing internet gateway, and adds the gateway if the VPC is shared. It is
+// therefore required only if a route uses it. The gateway is named after its VPC, which has at most one.
 func (c *config) sharedInternetGateway(string) topology.Ref {
 	g := topology.InternetGateway{Name: c.vpcRef().Name, VPC: c.vpcRef(), Ownership: topology.Shared}
 	if !c.sharesVPC() {
 		return g.Ref()
 	}
-	return c.add(g)
+	return c.addResource(g)
 }

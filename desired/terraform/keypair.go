@@ -7,14 +7,15 @@ import (
 )
 
 func convertKeyPair(b *block) topology.Resource {
-	words := strings.Fields(b.file("public_key"))
-	if b.name() == b.Manifests.cluster.Spec.SSHKeyName { // only the Terraform target takes a key that the manifest names for the cluster's
+	words := strings.Fields(b.fileAttr("public_key"))
+	// A key pair that spec.sshKeyName names is shared. Only kops's Terraform target treats it as owned by the cluster.
+	if b.resourceName() == b.Manifests.cluster.Spec.SSHKeyName {
 		b.markRead("tags")
-		return topology.KeyPair{Name: b.name(), Ownership: topology.Shared}
+		return topology.KeyPair{Name: b.resourceName(), Ownership: topology.Shared}
 	}
-	return topology.KeyPair{Name: b.name(), PublicKey: strings.Join(words[:min(2, len(words))], " "), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.KeyPair{Name: b.resourceName(), PublicKey: strings.Join(words[:min(2, len(words))], " "), Tags: b.tags(), Ownership: topology.Owned}
 }
 
 func (c *config) sharedKeyPair(name string) topology.Ref {
-	return c.add(topology.KeyPair{Name: name, Ownership: topology.Shared})
+	return c.addResource(topology.KeyPair{Name: name, Ownership: topology.Shared})
 }

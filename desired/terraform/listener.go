@@ -3,11 +3,11 @@ package terraform
 import "github.com/quorate/quorate/topology"
 
 func convertListener(b *block) topology.Resource {
-	action := b.child("default_action")
-	action.expect("type", "forward")
+	action := b.nestedBlock("default_action")
+	action.expectValue("type", "forward")
 	return topology.Listener{
-		LoadBalancer: b.ref("load_balancer_arn", nil), Port: b.number("port"), Protocol: b.text("protocol"),
-		Certificate: b.text("certificate_arn"), SSLPolicy: b.text("ssl_policy"), TargetGroup: action.ref("target_group_arn", topology.Given),
+		LoadBalancer: b.refAttr("load_balancer_arn", nil), Port: b.intAttr("port"), Protocol: b.stringAttr("protocol"),
+		Certificate: b.stringAttr("certificate_arn"), SSLPolicy: b.stringAttr("ssl_policy"), TargetGroup: action.refAttr("target_group_arn", topology.Given),
 		Ownership: topology.Owned,
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Manifests are the fields of the manifests whose effect kops's Terraform output leaves out.
+// Manifests holds the manifest fields whose effect is missing from kops's Terraform output.
 type Manifests struct {
 	cluster clusterManifest
 	groups  map[string]groupSpec
-	// quoted are the values that contain a quotation mark.
+	// quoted are the manifests' strings that contain both a quotation mark and a line break; see [Manifests.findUnescaped].
 	quoted []string
 }
 
@@ -47,12 +47,12 @@ type groupSpec struct {
 // ParseManifests reads the Cluster and the InstanceGroups as `kops create -f` stores them.
 func ParseManifests(cluster string, groups map[string]string) (Manifests, error) {
 	m := Manifests{groups: map[string]groupSpec{}}
-	if err := m.decode(cluster, &m.cluster); err != nil {
+	if err := m.decodeManifest(cluster, &m.cluster); err != nil {
 		return m, fmt.Errorf("read the Cluster that kops stored: %w", err)
 	}
 	for name, text := range groups {
 		var group struct{ Spec groupSpec }
-		if err := m.decode(text, &group); err != nil {
+		if err := m.decodeManifest(text, &group); err != nil {
 			return m, fmt.Errorf("read the InstanceGroup %s that kops stored: %w", name, err)
 		}
 		m.groups[name] = group.Spec
@@ -60,7 +60,8 @@ func ParseManifests(cluster string, groups map[string]string) (Manifests, error)
 	return m, nil
 }
 
-func (m *Manifests) decode(text string, into any) error {
+// decodeManifest unmarshals a manifest, and adds its strings that could inject HCL to m.quoted.
+func (m *Manifests) decodeManifest(text string, into any) error {
 	var all any
 	if err := yaml.Unmarshal([]byte(text), &all); err != nil {
 		return err
@@ -69,6 +70,7 @@ func (m *Manifests) decode(text string, into any) error {
 	return yaml.Unmarshal([]byte(text), into)
 }
 
+// collectQuoted adds to m.quoted every key and string in value that contains both a quotation mark and a line break.
 func (m *Manifests) collectQuoted(value any) {
 	switch value := value.(type) {
 	case string:
@@ -87,8 +89,8 @@ func (m *Manifests) collectQuoted(value any) {
 	}
 }
 
-// findUnescaped finds a value that injects HCL. Outside of tags, kops puts strings between quotation marks as they are, so a
-// value with a quotation mark and a line break could add attributes and resources.
+// findUnescaped returns a manifest value that appears unescaped in config, and so injects HCL. kops escapes strings only in
+// tags. Elsewhere, a value with a quotation mark and a line break could add attributes and resources.
 func (m Manifests) findUnescaped(config string) (string, bool) {
 	for _, value := range m.quoted {
 		if strings.Contains(config, value) {
@@ -100,7 +102,7 @@ func (m Manifests) findUnescaped(config string) (string, bool) {
 
 func (c *config) clusterName() string { return c.Manifests.cluster.Metadata.Name }
 
-// sharedTags are those by which kops marks a resource that the cluster uses and does not own.
+// sharedTags returns the tags with which kops marks a resource that the cluster uses but does not own.
 func (c *config) sharedTags() topology.Tags {
 	return topology.Tags{topology.OwnershipTag(c.clusterName()): string(topology.Shared)}
 }

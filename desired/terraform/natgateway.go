@@ -8,16 +8,17 @@ import (
 
 func convertNATGateway(b *block) topology.Resource {
 	return topology.NATGateway{
-		Name: b.name(), Subnet: b.ref("subnet_id", byID(topology.KindSubnet)), ElasticIP: b.ref("allocation_id", b.sharedElasticIP),
+		Name: b.resourceName(), Subnet: b.refAttr("subnet_id", byID(topology.KindSubnet)), ElasticIP: b.refAttr("allocation_id", b.sharedElasticIP),
 		Tags: b.tags(), Ownership: topology.Owned,
 	}
 }
 
-// sharedNATGateway is tagged if it is the egress of a subnet, and not if it is only the target of an additional route.
+// sharedNATGateway adds an existing NAT gateway. It gets the shared tag if it is a subnet's egress, but not if it is only the
+// target of an additional route.
 func (c *config) sharedNATGateway(id string) topology.Ref {
 	g := topology.NATGateway{Name: id, Ownership: topology.Shared}
 	if slices.ContainsFunc(c.Manifests.cluster.Spec.Subnets, func(s subnetSpec) bool { return s.Egress == id }) {
 		g.Tags = c.sharedTags()
 	}
-	return c.add(g)
+	return c.addResource(g)
 }

@@ -4,7 +4,7 @@ import "github.com/quorate/quorate/topology"
 
 func convertOIDCProvider(b *block) topology.Resource {
 	return topology.OIDCProvider{
-		Issuer: b.text("url"), ClientIDs: sorted(b.texts("client_id_list")), Thumbprints: sorted(b.texts("thumbprint_list")),
+		Issuer: b.stringAttr("url"), ClientIDs: sortedCopy(b.stringsAttr("client_id_list")), Thumbprints: sortedCopy(b.stringsAttr("thumbprint_list")),
 		Tags: b.tags(), Ownership: topology.Owned,
 	}
 }

@@ -7,19 +7,20 @@ import (
 )
 
 func convertSecurityGroup(b *block) topology.Resource {
-	return topology.SecurityGroup{Name: b.name(), VPC: b.vpc(), Description: b.text("description"), Tags: b.tags(), Ownership: topology.Owned}
+	return topology.SecurityGroup{Name: b.resourceName(), VPC: b.vpcAttr(), Description: b.stringAttr("description"), Tags: b.tags(), Ownership: topology.Owned}
 }
 
-// sharedSecurityGroup is a resource of the cluster if it is a securityGroupOverride, which gets kops's rules. Additional
-// security groups are only attached.
+// sharedSecurityGroup returns the reference to an existing security group. A securityGroupOverride gets kops's rules, so it is
+// added to the topology. Additional security groups are only attached, and are not added.
 func (c *config) sharedSecurityGroup(id string) topology.Ref {
 	if len(c.overrideTasks(id)) == 0 {
 		return topology.Given(id)
 	}
-	return c.add(topology.SecurityGroup{Name: id, VPC: c.vpcRef(), Ownership: topology.Shared})
+	return c.addResource(topology.SecurityGroup{Name: id, VPC: c.vpcRef(), Ownership: topology.Shared})
 }
 
-// overrideTasks are the tags of kops's tasks for a securityGroupOverride, by task name. It has one for each role.
+// overrideTasks returns the tags of the kops tasks for a securityGroupOverride, by task name. kops has one task for each role
+// that uses the group. The map is empty if id is not an override.
 func (c *config) overrideTasks(id string) map[string]topology.Tags {
 	tasks := map[string]topology.Tags{}
 	if spec := c.Manifests.cluster.Spec; spec.API.LoadBalancer.SecurityGroupOverride == id {

@@ -9,20 +9,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertSecurityGroupRule uses -1 for all ports, as AWS reports them.
+// convertSecurityGroupRule converts a rule. It represents "all ports" as -1, as AWS reports it.
 func convertSecurityGroupRule(b *block) topology.Resource {
-	cidr := cmp.Or(b.only("cidr_blocks"), b.only("ipv6_cidr_blocks"))
+	cidr := cmp.Or(b.singleItemAttr("cidr_blocks"), b.singleItemAttr("ipv6_cidr_blocks"))
 	r := topology.SecurityGroupRule{
-		Group: b.ref("security_group_id", b.sharedSecurityGroup), Direction: topology.Ingress,
-		Protocol: b.text("protocol"), FromPort: b.number("from_port"), ToPort: b.number("to_port"),
-		CIDR: parsePrefix(cidr), PrefixList: b.only("prefix_list_ids"), Peer: b.ref("source_security_group_id", b.sharedSecurityGroup),
+		Group: b.refAttr("security_group_id", b.sharedSecurityGroup), Direction: topology.Ingress,
+		Protocol: b.stringAttr("protocol"), FromPort: b.intAttr("from_port"), ToPort: b.intAttr("to_port"),
+		CIDR: parsePrefix(cidr), PrefixList: b.singleItemAttr("prefix_list_ids"), Peer: b.refAttr("source_security_group_id", b.sharedSecurityGroup),
 		Ownership: topology.Owned,
 	}
-	if b.text("type") == "egress" {
+	if b.stringAttr("type") == "egress" {
 		r.Direction = topology.Egress
 	}
 	const lastPort = 65535
-	if r.Protocol == "-1" || r.Protocol != "tcp" && r.Protocol != "udp" && r.FromPort == 0 && r.ToPort == lastPort {
+	protocolHasPorts := r.Protocol == "tcp" || r.Protocol == "udp"
+	coversAllPorts := r.FromPort == 0 && r.ToPort == lastPort
+	if r.Protocol == "-1" || !protocolHasPorts && coversAllPorts {
 		r.FromPort = -1
 		r.ToPort = -1
 	}
@@ -32,17 +34,18 @@ func convertSecurityGroupRule(b *block) topology.Resource {
 	return r
 }
 
-// only is the item of a list that has at most one.
-func (b *block) only(name string) string {
-	list := b.texts(name)
+// singleItemAttr returns the only item of a list attribute, or "" if the list is empty. More than one item is a problem.
+func (b *block) singleItemAttr(name string) string {
+	list := b.stringsAttr(name)
 	if len(list) > 1 {
-		b.reportValue(name)
+		b.reportUnsupportedValue(name)
 	}
 	return strings.Join(list, "")
 }
 
-// ruleTags are missing from kops's Terraform output. kops gives each rule whose task is called from-… the tags of its group,
-// and the task's name. The label has that name without its punctuation, so it is built again and compared with the label.
+// ruleTags returns the tags of a rule, which kops's Terraform output leaves out. kops tags each rule whose task is named from-…
+// with its group's tags and the task's name. The Terraform label has lost that name's punctuation, so this function builds the
+// candidate names and compares their labels.
 func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags {
 	peers := map[string]topology.Tags{cmp.Or(cidr, "0.0.0.0/0"): nil}
 	if !r.Peer.IsZero() {
@@ -57,7 +60,7 @@ func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags
 				from, to = to, from
 			}
 			for _, ports := range []string{fmt.Sprintf("%dto%d", r.FromPort, r.ToPort), "0to0"} {
-				if name := fmt.Sprintf("from-%s-%s-%s-%s-%s", from, b.text("type"), protocol, ports, to); labelOf(name) == b.label {
+				if name := fmt.Sprintf("from-%s-%s-%s-%s-%s", from, b.stringAttr("type"), protocol, ports, to); labelOf(name) == b.label {
 					tags := topology.Tags{}
 					maps.Copy(tags, groupTags)
 					tags[topology.TagName] = name
@@ -70,10 +73,10 @@ func ruleTags(b *block, r topology.SecurityGroupRule, cidr string) topology.Tags
 	return nil
 }
 
-// groupTasks are the tags of kops's tasks for the security group in an attribute, by task name.
+// groupTasks returns the tags of the kops tasks for the security group that an attribute names, by task name.
 func (b *block) groupTasks(attribute string) map[string]topology.Tags {
-	if group := b.target(b.expression(attribute)); group != nil {
-		return map[string]topology.Tags{group.name(): group.tags()}
+	if group := b.referencedBlock(b.expression(attribute)); group != nil {
+		return map[string]topology.Tags{group.resourceName(): group.tags()}
 	}
-	return b.overrideTasks(b.text(attribute))
+	return b.overrideTasks(b.stringAttr(attribute))
 }

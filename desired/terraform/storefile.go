@@ -2,9 +2,9 @@ package terraform
 
 func convertObject(b *block) Object {
 	b.markRead("provider", "server_side_encryption") // Quorate encrypts as the bucket requires
-	acl := b.text("acl")
+	acl := b.stringAttr("acl")
 	if acl != "" && acl != "public-read" {
-		b.reportValue("acl")
+		b.reportUnsupportedValue("acl")
 	}
-	return Object{URL: "s3://" + b.text("bucket") + "/" + b.text("key"), Content: b.file("content"), Public: acl != ""}
+	return Object{URL: "s3://" + b.stringAttr("bucket") + "/" + b.stringAttr("key"), Content: b.fileAttr("content"), Public: acl != ""}
 }

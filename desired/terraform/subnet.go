@@ -11,19 +11,20 @@ import (
 func convertSubnet(b *block) topology.Resource {
 	spec := subnetSpecOf(b)
 	s := topology.Subnet{
-		Name: b.name(), VPC: b.vpc(), Zone: b.text("availability_zone"), CIDR: parsePrefix(b.text("cidr_block")), IPv6CIDR: spec.IPv6CIDR,
-		AssignIPv6: b.flag("assign_ipv6_address_on_creation"), HostnameType: cmp.Or(b.text("private_dns_hostname_type_on_launch"), "ip-name"),
-		DNS64: b.flag("enable_dns64"), ResourceNameA: b.flag("enable_resource_name_dns_a_record_on_launch"),
-		ResourceNameAAAA: b.flag("enable_resource_name_dns_aaaa_record_on_launch"), Tags: b.tags(), Ownership: topology.Owned,
+		Name: b.resourceName(), VPC: b.vpcAttr(), Zone: b.stringAttr("availability_zone"), CIDR: parsePrefix(b.stringAttr("cidr_block")), IPv6CIDR: spec.IPv6CIDR,
+		AssignIPv6: b.boolAttr("assign_ipv6_address_on_creation"), HostnameType: cmp.Or(b.stringAttr("private_dns_hostname_type_on_launch"), "ip-name"),
+		DNS64: b.boolAttr("enable_dns64"), ResourceNameA: b.boolAttr("enable_resource_name_dns_a_record_on_launch"),
+		ResourceNameAAAA: b.boolAttr("enable_resource_name_dns_aaaa_record_on_launch"), Tags: b.tags(), Ownership: topology.Owned,
 	}
-	// The first is an expression over the VPC's range, which is /64#N in the manifest. The second means that there is no cidr_block.
+	// ipv6_cidr_block is an expression for the manifest's /64#N, which is used instead. ipv6_native only says that cidr_block is unset.
 	b.markRead("ipv6_cidr_block", "ipv6_native")
-	if len(s.Tags) == 0 { // DisableSubnetTags; without these, neither kops nor Quorate would find the subnet again
+	if len(s.Tags) == 0 { // DisableSubnetTags is set, but kops and Quorate need the base tags to find the subnet again
 		s.Tags = topology.BaseTags(b.clusterName(), s.Name)
 	}
 	return s
 }
 
+// subnetSpecOf returns the entry of spec.subnets for an aws_subnet resource, and records a problem if there is none.
 func subnetSpecOf(b *block) subnetSpec {
 	for _, s := range b.Manifests.cluster.Spec.Subnets {
 		if labelOf(s.Name+"."+b.clusterName()) == b.label {
@@ -44,14 +45,15 @@ func (c *config) subnetRef(s subnetSpec) topology.Ref {
 func (c *config) addSharedSubnets() {
 	for _, s := range c.Manifests.cluster.Spec.Subnets {
 		if s.ID != "" {
-			c.add(topology.Subnet{
+			c.addResource(topology.Subnet{
 				Name: s.ID, VPC: c.vpcRef(), Zone: s.Zone, CIDR: parsePrefix(s.CIDR), IPv6CIDR: s.IPv6CIDR, Tags: c.sharedSubnetTags(s), Ownership: topology.Shared,
 			})
 		}
 	}
 }
 
-// sharedSubnetTags tell load balancer controllers and Karpenter which subnets to use.
+// sharedSubnetTags returns the tags that kops puts on a shared subnet. They tell load balancer controllers and Karpenter which
+// subnets to use.
 func (c *config) sharedSubnetTags(s subnetSpec) topology.Tags {
 	spec := c.Manifests.cluster.Spec
 	if spec.DisableSubnetTags {

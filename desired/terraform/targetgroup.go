@@ -3,12 +3,12 @@ package terraform
 import "github.com/quorate/quorate/topology"
 
 func convertTargetGroup(b *block) topology.Resource {
-	check := b.child("health_check")
+	check := b.nestedBlock("health_check")
 	return topology.TargetGroup{
-		Name: b.name(), VPC: b.vpc(), Port: b.number("port"), Protocol: b.text("protocol"),
-		HealthProtocol: check.text("protocol"), HealthPath: check.text("path"), HealthInterval: check.number("interval"),
-		HealthyThreshold: check.number("healthy_threshold"), UnhealthyThreshold: check.number("unhealthy_threshold"),
-		DeregistrationDelay: b.number("deregistration_delay"), ConnectionTermination: b.flag("connection_termination"),
+		Name: b.resourceName(), VPC: b.vpcAttr(), Port: b.intAttr("port"), Protocol: b.stringAttr("protocol"),
+		HealthProtocol: check.stringAttr("protocol"), HealthPath: check.stringAttr("path"), HealthInterval: check.intAttr("interval"),
+		HealthyThreshold: check.intAttr("healthy_threshold"), UnhealthyThreshold: check.intAttr("unhealthy_threshold"),
+		DeregistrationDelay: b.intAttr("deregistration_delay"), ConnectionTermination: b.boolAttr("connection_termination"),
 		Tags: b.tags(), Ownership: topology.Owned,
 	}
 }

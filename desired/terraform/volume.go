@@ -6,16 +6,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertVolume reads the etcd member from kops's tag: MEMBER/MEMBER,MEMBER,…
+// convertVolume converts an etcd volume. kops's etcd tag has the value MEMBER/MEMBER,MEMBER,…: the volume's own member, and then
+// all members.
 func convertVolume(b *block) topology.Resource {
 	v := topology.Volume{
-		Name: b.name(), Zone: b.text("availability_zone"), Type: b.text("type"), SizeGiB: b.number("size"), IOPS: b.number("iops"),
-		Throughput: b.number("throughput"), Encrypted: b.flag("encrypted"), KMSKey: b.text("kms_key_id"), Tags: b.tags(), Ownership: topology.Owned,
+		Name: b.resourceName(), Zone: b.stringAttr("availability_zone"), Type: b.stringAttr("type"), SizeGiB: b.intAttr("size"), IOPS: b.intAttr("iops"),
+		Throughput: b.intAttr("throughput"), Encrypted: b.boolAttr("encrypted"), KMSKey: b.stringAttr("kms_key_id"), Tags: b.tags(), Ownership: topology.Owned,
 	}
 	for key, value := range v.Tags {
-		if etcd, is := strings.CutPrefix(key, topology.TagEtcdPrefix); is {
+		if etcd, isEtcdTag := strings.CutPrefix(key, topology.TagEtcdPrefix); isEtcdTag {
 			member, members, _ := strings.Cut(value, "/")
-			v.EtcdCluster, v.Member, v.Members = etcd, member, sorted(strings.Split(members, ","))
+			v.EtcdCluster = etcd
+			v.Member = member
+			v.Members = sortedCopy(strings.Split(members, ","))
 		}
 	}
 	return v

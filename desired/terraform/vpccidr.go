@@ -2,8 +2,9 @@ package terraform
 
 import "github.com/quorate/quorate/topology"
 
-// convertVPCCIDR adds a tag of ours: AWS has none for ranges, and kops takes each for the cluster's.
+// convertVPCCIDR converts an additional CIDR block, and adds Quorate's own ownership tag for it. AWS cannot tag CIDR blocks, and
+// kops assumes that the cluster owns all of them.
 func convertVPCCIDR(b *block) topology.Resource {
-	cidr := parsePrefix(b.text("cidr_block"))
-	return topology.VPCCIDR{VPC: b.vpc(), CIDR: cidr, Tags: topology.Tags{topology.VPCCIDRTag(cidr): string(topology.Owned)}, Ownership: topology.Owned}
+	cidr := parsePrefix(b.stringAttr("cidr_block"))
+	return topology.VPCCIDR{VPC: b.vpcAttr(), CIDR: cidr, Tags: topology.Tags{topology.VPCCIDRTag(cidr): string(topology.Owned)}, Ownership: topology.Owned}
 }

@@ -1,14 +1,13 @@
 // The documentation as a site: make site. Pages are the Markdown files of docs/, as they appear in the repository.
-import {readdirSync, readFileSync} from 'node:fs'
+import {readFileSync} from 'node:fs'
 import {posix} from 'node:path'
 import {defineConfig} from 'vitepress'
 
 const repository = 'https://github.com/quorate/quorate'
 const docs = new URL('..', import.meta.url)
 const title = (page: string) => readFileSync(new URL(`${page}.md`, docs), 'utf8').match(/^# (.*)$/m)![1]
-const entry = (page: string) => ({text: title(page), link: `/${page}`})
+const entry = (page: string) => ({text: title(page), link: `/${page.replace(/index$/, '')}`})
 const parts: {text: string, pages: string[]}[] = JSON.parse(readFileSync(new URL('sidebar.json', import.meta.url), 'utf8'))
-const decisions = readdirSync(new URL('adr', docs)).filter(name => /^\d/.test(name)).map(name => `adr/${name.replace('.md', '')}`)
 
 export default defineConfig({
   title: 'Quorate',
@@ -19,10 +18,7 @@ export default defineConfig({
   outDir: '../dist/site',
   themeConfig: {
     nav: [{text: 'Get started', link: '/tutorials/try-quorate-locally'}, {text: 'Repository', link: repository}],
-    sidebar: parts.map(({text, pages}) => ({
-      text,
-      items: pages.map(page => page === 'adr/' ? {text: 'Decisions', collapsed: true, items: decisions.map(entry)} : entry(page)),
-    })),
+    sidebar: parts.map(({text, pages}) => ({text, items: pages.map(entry)})),
     outline: [2, 3],
     search: {provider: 'local'},
     editLink: {pattern: `${repository}/edit/main/docs/:path`},
@@ -35,7 +31,6 @@ export default defineConfig({
         const to = token.attrGet('href')
         const path = to && !/^[a-z]+:|^#/.test(to) && posix.join('docs', posix.dirname(state.env.relativePath), to)
         if (path && !path.startsWith('docs/')) token.attrSet('href', `${repository}/blob/main/${path}`)
-        if (path === 'docs/adr') token.attrSet('href', '/adr/0001-stateless-reconciles')
       }
     }),
   },

@@ -94,7 +94,7 @@ func TestHelmRunsTheImageAsItIs(t *testing.T) {
 		t.Errorf("the image's user is %d: %+v", User, s)
 	}
 	c := pod.Containers[0]
-	if len(c.Command) > 0 || !slices.Contains(c.Args, "--state="+State) {
+	if len(c.Command) > 0 || !slices.Contains(c.Args, "--cache-dir="+State) {
 		t.Errorf("command %v, arguments %v", c.Command, c.Args)
 	}
 	for _, e := range c.Env {

@@ -186,7 +186,7 @@ func trusts(t *testing.T, c container) {
 		"a stranger":       {"", "certificate signed by unknown authority"},
 		"one that is told": {"SSL_CERT_DIR=/private", "there is no Git repository"},
 	} {
-		cmd := c.command(t, Program, "run", "--repo", host.URL+"/clusters.git", "--state", State+"/"+strings.ReplaceAll(name, " ", "-"), "--poll", "50ms")
+		cmd := c.command(t, Program, "run", "--repo", host.URL+"/clusters.git", "--cache-dir", State+"/"+strings.ReplaceAll(name, " ", "-"), "--poll", "50ms")
 		cmd.Env = append(cmd.Env, try.env)
 		said := &saying{until: []byte(try.want), heard: make(chan struct{})}
 		cmd.Stdout, cmd.Stderr = said, said

@@ -1,7 +1,7 @@
-// Command instancetypes answers one question: which instance types does AWS sell today, and what are they like?
+// Command instancetypes generates the table of EC2 instance types in desired/instancetype.
 //
-// It asks every region that the account has, since no region has all types, and writes the table of
-// desired/instancetype. `make instance-types` runs it. The SDK's environment says where AWS is.
+// It queries every enabled region of the account, because no region offers all types. `make instance-types` runs it.
+// Credentials and endpoints come from the environment of the AWS SDK.
 package main
 
 import (
@@ -36,15 +36,15 @@ func main() {
 	}
 }
 
-// run writes the table of all types that any region sells.
+// run writes the table of all instance types that at least one region offers, as CSV.
 func run(ctx context.Context, out io.Writer, region, source string, now time.Time) error {
-	regions, err := regionNames(ctx, region)
+	regions, err := listRegions(ctx, region)
 	if err != nil {
 		return err
 	}
 	all := map[string]instancetype.Type{}
 	for _, r := range regions {
-		found, err := sold(ctx, r)
+		found, err := listOfferedTypes(ctx, r)
 		if err != nil {
 			return fmt.Errorf("region %s: %w", r, err)
 		}
@@ -63,8 +63,8 @@ func run(ctx context.Context, out io.Writer, region, source string, now time.Tim
 	return err
 }
 
-// regionNames are the regions that the account has switched on.
-func regionNames(ctx context.Context, from string) ([]string, error) {
+// listRegions returns the sorted names of the regions that are enabled in the account. It sends the request to the region from.
+func listRegions(ctx context.Context, from string) ([]string, error) {
 	c, err := awsapi.Load(ctx, awsapi.Options{Region: from})
 	if err != nil {
 		return nil, err
@@ -76,8 +76,9 @@ func regionNames(ctx context.Context, from string) ([]string, error) {
 	return slices.Sorted(slices.Values(awsapi.Texts(out.Regions, func(r types.Region) *string { return r.RegionName }))), nil
 }
 
-// sold are the types that the region describes and offers: a few are described only.
-func sold(ctx context.Context, region string) (map[string]instancetype.Type, error) {
+// listOfferedTypes returns the instance types that can be launched in the region, by name. DescribeInstanceTypes alone also
+// lists a few that the region does not offer.
+func listOfferedTypes(ctx context.Context, region string) (map[string]instancetype.Type, error) {
 	c, err := awsapi.Load(ctx, awsapi.Options{Region: region})
 	if err != nil {
 		return nil, err

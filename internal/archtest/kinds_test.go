@@ -42,7 +42,7 @@ func kinds(t *testing.T) []string {
 	var names []string
 	for _, d := range parse(t, "topology/kind.go").Decls {
 		list, ok := d.(*ast.GenDecl)
-		if !ok || list.Tok != token.VAR || list.Specs[0].(*ast.ValueSpec).Names[0].Name != "every" {
+		if !ok || list.Tok != token.VAR || list.Specs[0].(*ast.ValueSpec).Names[0].Name != "allKinds" {
 			continue
 		}
 		ast.Inspect(list, func(n ast.Node) bool {

@@ -2,39 +2,70 @@ package archtest
 
 import (
 	"encoding/json"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// TestEveryPageIsInTheSidebar holds docs/.vitepress/sidebar.json to the pages that there are: who reads the site finds no
-// other way to one.
 func TestEveryPageIsInTheSidebar(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs/.vitepress/sidebar.json"))
-	if err != nil {
+	var sections []struct{ Pages []string }
+	if err := json.Unmarshal([]byte(readDocsFile(t, ".vitepress/sidebar.json")), &sections); err != nil {
 		t.Fatal(err)
 	}
-	var parts []struct{ Pages []string }
-	if err := json.Unmarshal(text, &parts); err != nil {
-		t.Fatal(err)
+	var listed []string
+	for _, section := range sections {
+		for _, name := range section.Pages {
+			listed = append(listed, name+".md")
+		}
 	}
-	var listed, written []string
-	for _, part := range parts {
-		listed = append(listed, part.Pages...)
-	}
-	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, page := range pages {
-		written = append(written, strings.TrimSuffix(filepath.Base(page), ".md"))
-	}
-	written = append(slices.DeleteFunc(written, func(page string) bool { return page == "index" }), "adr/")
 	slices.Sort(listed)
-	slices.Sort(written)
-	if !slices.Equal(listed, written) {
-		t.Errorf("the sidebar has %v\nand docs has %v", listed, written)
+	if diff := cmp.Diff(listSitePages(t), listed); diff != "" {
+		t.Errorf("-docs +docs/.vitepress/sidebar.json:\n%s", diff)
 	}
+}
+
+func TestEveryPageIsInAnIndex(t *testing.T) {
+	index := readDocsFile(t, "index.md")
+	for _, name := range listSitePages(t) {
+		if !strings.Contains(index, "]("+name+")") {
+			t.Errorf("docs/index.md has no link to %s", name)
+		}
+	}
+	decisions := readDocsFile(t, "adr/index.md")
+	for _, name := range globDocs(t, "adr/[0-9]*.md") {
+		if !strings.Contains(decisions, "]("+strings.TrimPrefix(name, "adr/")+")") {
+			t.Errorf("docs/adr/index.md has no link to %s", name)
+		}
+	}
+}
+
+// listSitePages returns the sorted paths of the pages below docs. The index of the decision records stands for all of them.
+func listSitePages(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(globDocs(t, "*/*.md"), func(name string) bool {
+		return strings.HasPrefix(name, "adr/") && name != "adr/index.md"
+	})
+}
+
+func globDocs(t *testing.T, pattern string) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(root+"/docs"), pattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(names)
+	return names
+}
+
+func readDocsFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := fs.ReadFile(os.DirFS(root+"/docs"), name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

@@ -199,15 +199,16 @@ var table = map[string]row{
 		[]string{"sim/awssim", "sim/kopsnode", "sim/simnet"},
 		"what is judged may not judge itself: it asks etcd and AWS with code that the product does not have",
 	},
-	"sim/chaos/member":       {[]string{"sim/etcdmanager"}, "it is a member of etcd and nothing else"},
-	"sim/chaos/mutate":       {nil, "it changes the text of the program and looks whether its judge notices"},
-	"sim/contract":           {nil, "it holds tests only, and these may import what they like"},
-	"sim/randomuser":         {nil, "it holds tests only, and these may import what they like"},
-	"sim/resizing":           {nil, "it holds tests only, and these may import what they like"},
-	"sim/realmachines":       {nil, "it holds tests only, and these may import what they like"},
+	"sim/chaos/member":   {[]string{"sim/etcdmanager"}, "it is a member of etcd and nothing else"},
+	"sim/chaos/mutate":   {nil, "it changes the text of the program and looks whether its judge notices"},
+	"sim/contract":       {nil, "it holds tests only, and these may import what they like"},
+	"sim/randomuser":     {nil, "it holds tests only, and these may import what they like"},
+	"sim/resizing":       {nil, "it holds tests only, and these may import what they like"},
+	"sim/realmachines":   {nil, "it holds tests only, and these may import what they like"},
 	"hack/instancetypes": {[]string{"actual", "desired/instancetype", "internal/awsapi"}, "it asks AWS and writes down the answer"},
-	"sim/kopsfiles":          {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
-	"sim/kopstest":           {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
+	"hack/prices":        {[]string{"internal/prices"}, "it reads the AWS price list and writes the bundled table"},
+	"sim/kopsfiles":      {[]string{"sim/keyset"}, "it writes kops's formats by hand, for tests of those who read them"},
+	"sim/kopstest":       {[]string{"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/testprocess"}, "it is somebody else's kops and knows nothing of ours"},
 	"sim/fleet": {
 		[]string{
 			"desired", "desired/rendering", "sync", "sync/...", "topology",
@@ -227,7 +228,6 @@ var table = map[string]row{
 	"internal/launchtemplate": {[]string{"internal/awsapi", "topology"}, "apply and the dry runs of preflight must send the same template"},
 	"internal/kopskeys":       {[]string{"internal/kopsstore", "topology"}, "it opens private keys, so it is small, and knows no AWS"},
 	"internal/permissions":    {[]string{"topology"}, "it writes down what the code calls, and calls nothing"},
-	"internal/pricelist":      {[]string{"internal/prices"}, "it asks AWS and writes down the answer"},
 	"internal/batch":          {nil, "it decides when to write, without knowing what"},
 	"internal/pathpattern":    {nil, "it compares a pattern with a path and knows what neither is for"},
 	"internal/zoneloss":       {[]string{"internal/printable", "topology"}, "it is a function of a topology"},
@@ -251,15 +251,15 @@ var table = map[string]row{
 		"it tells the whole story, but only the story: the product does not know it",
 	},
 
-	"charts":          {nil, "it holds tests only, and these may import what they like"},
-	"hack/release/systemd":  {nil, "it holds tests only, and these may import what they like"},
-	"hack/testreport": {nil, "it knows only the output of go test"},
-	"examples":        {nil, "it is manifests, embedded for the programs that show them"},
+	"charts":               {nil, "it holds tests only, and these may import what they like"},
+	"hack/release/systemd": {nil, "it holds tests only, and these may import what they like"},
+	"hack/testreport":      {nil, "it knows only the output of go test"},
+	"examples":             {nil, "it is manifests, embedded for the programs that show them"},
 
 	"cmd/quorate": {
 		[]string{
 			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "internal/confirm", "render", "sync/...", "topology",
-			"internal/awsapi", "internal/cli", "internal/durable", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/pricelist", "internal/prices", "internal/printable",
+			"internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",
 	},
@@ -273,7 +273,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "hack/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "internal/pricelist", "preflight"},
+		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "hack/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "hack/prices", "preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{

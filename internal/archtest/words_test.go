@@ -13,7 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wordExceptions are the legitimate uses of words that the glossary rejects: a text, in the files whose paths match.
+// styleGuide has the table of words to avoid.
+const styleGuide = "docs/development/style.md"
+
+// wordExceptions are the legitimate uses of words that the style guide rejects: a text, in the files whose paths match.
 var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Names that kops, Kubernetes, Git and AWS chose.
 	{anyPath, regexp.MustCompile("[mM]achineType|[mM]asterPublicName|RoleMaster|role:.*Master|[\"`][mM]asters?[\"`]|[.:]masters|master-us-|kops/master/|HopLimit|hop_limit|PassRole|LookPath")},
@@ -26,8 +29,8 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
 	{regexp.MustCompile(`^sync/reconcile/(drift|lease)/`), regexp.MustCompile(`json:"(standing|deed|pass)\b`)},
-	// The glossary quotes the words to say what replaces them.
-	{regexp.MustCompile(`^docs/reference/glossary\.md$`), backquoted},
+	// The style guide quotes the words to say what replaces them.
+	{regexp.MustCompile(`^docs/development/style\.md$`), backquoted},
 }
 
 var (
@@ -45,7 +48,7 @@ func TestTheProductUsesTheWordsOfItsField(t *testing.T) {
 }
 
 func TestTheLintFindsAPlantedWord(t *testing.T) {
-	const glossary = "## Words to avoid\n| `gizmo`, `held`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
+	const table = "## Words to avoid\n| `gizmo`, `held`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
 	for _, c := range []struct{ name, path, text, want string }{
 		{"a string of one word", "apply/a.go", "package a\nvar s = \"gizmo\"", `apply/a.go:2: "gizmo"`},
 		{"after an escape", "apply/a.go", `"\ngizmo"`, `apply/a.go:1: "gizmo"`},
@@ -67,7 +70,7 @@ func TestTheLintFindsAPlantedWord(t *testing.T) {
 		if c.want != "" {
 			want = []string{c.want + ": write this"}
 		}
-		got := lintWords(t, fstest.MapFS{"docs/reference/glossary.md": {Data: []byte(glossary)}, c.path: {Data: []byte(c.text)}})
+		got := lintWords(t, fstest.MapFS{styleGuide: {Data: []byte(table)}, c.path: {Data: []byte(c.text)}})
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s:\n%s", c.name, diff)
 		}
@@ -105,10 +108,10 @@ func lintWords(t *testing.T, root fs.FS) (findings []string) {
 	return findings
 }
 
-// wordsToAvoid maps each word or pair of words in the glossary's table to its replacement.
+// wordsToAvoid maps each word or pair of words in the style guide's table to its replacement.
 func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
 	t.Helper()
-	page, err := fs.ReadFile(root, "docs/reference/glossary.md")
+	page, err := fs.ReadFile(root, styleGuide)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +125,7 @@ func wordsToAvoid(t *testing.T, root fs.FS) map[string]string {
 		}
 	}
 	if len(avoid) == 0 {
-		t.Fatal("docs/reference/glossary.md has no table of words to avoid")
+		t.Fatal(styleGuide + " has no table of words to avoid")
 	}
 	return avoid
 }

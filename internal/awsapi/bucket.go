@@ -12,10 +12,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// BucketRegion is where a bucket is. Two location constraints are older than the regions' names.
+// BucketRegion returns the region of an S3 bucket. It translates the two legacy location constraints: "EU" is eu-west-1, and ""
+// is us-east-1.
 func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, error) {
-	where, err := api.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String(bucket)})
-	if _, denied := Denied(err); denied { // only the bucket's owner may ask from another region
+	location, err := api.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String(bucket)})
+	if _, denied := Denied(err); denied { // only the bucket's owner may call GetBucketLocation from another region
 		if region := headBucketRegion(ctx, api, bucket); region != "" {
 			return region, nil
 		}
@@ -23,26 +24,27 @@ func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, e
 	if err != nil {
 		return "", fmt.Errorf("find the region of bucket %s: %w", bucket, err)
 	}
-	if where.LocationConstraint == types.BucketLocationConstraintEu {
+	if location.LocationConstraint == types.BucketLocationConstraintEu {
 		return "eu-west-1", nil
 	}
-	return cmp.Or(string(where.LocationConstraint), "us-east-1"), nil
+	return cmp.Or(string(location.LocationConstraint), "us-east-1"), nil
 }
 
-// headBucketRegion reads the header that S3 sends with every response to HeadBucket, also with a redirect or a denial, as
-// kops does. It is empty if there is none.
+// headBucketRegion returns the bucket's region from HeadBucket, as kops does, or "" if it is unknown. S3 sends the region
+// header with every response, even with a redirect or a denial.
 func headBucketRegion(ctx context.Context, api *s3.Client, bucket string) string {
 	out, err := api.HeadBucket(ctx, &s3.HeadBucketInput{Bucket: &bucket})
 	if err == nil {
 		return aws.ToString(out.BucketRegion)
 	}
-	if failed, is := errors.AsType[*awshttp.ResponseError](err); is && failed.Response != nil {
-		return failed.Response.Header.Get("X-Amz-Bucket-Region")
+	if responseErr, ok := errors.AsType[*awshttp.ResponseError](err); ok && responseErr.Response != nil {
+		return responseErr.Response.Header.Get("X-Amz-Bucket-Region")
 	}
 	return ""
 }
 
-// PublicPolicy reads S3's answer to whether a bucket's policy is public. A bucket without a policy has no public one.
+// PublicPolicy takes the results of GetBucketPolicyStatus and reports whether the bucket's policy is public. A bucket without a
+// policy is not public, and is not an error.
 func PublicPolicy(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error) {
 	if Code(err) == "NoSuchBucketPolicy" {
 		return false, nil

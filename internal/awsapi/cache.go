@@ -21,15 +21,15 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// Freshness says which reads of a reconcile go to AWS, and with that what the reconcile may change. See
+// Freshness determines which reads of a reconcile bypass the cache, and therefore what the reconcile may change. See
 // docs/adr/0029-cheap-waiting.md.
 type Freshness int
 
 // The levels, from the cheapest up.
 const (
-	// Poll sends only the reads that are awaited, and can change nothing.
+	// Poll sends only awaited reads (see [WithAwaited]) and cache misses, and can change nothing.
 	Poll Freshness = iota
-	// FreshInstances sends all reads but those of configuration, and can change only instances and Quorate's own state.
+	// FreshInstances serves only configuration from the cache, and can change only instances and Quorate's own state.
 	FreshInstances
 	// FreshAll sends every read, and can change anything.
 	FreshAll
@@ -43,18 +43,19 @@ type Cache struct {
 
 type requestKey struct{ service, region, operation, input string }
 
-// A response is stored as JSON, so that each caller gets a copy that it may modify.
+// A response is a cached AWS response. It is stored as JSON, so that each caller gets a copy that it may modify.
 type response struct {
-	output reflect.Type
+	output reflect.Type // of the SDK's output struct
 	json   []byte
 	body   []byte // of an S3 object
 	// notFound is the error of a resource that does not exist. No other error is stored.
 	notFound error
 
+	// configuration marks a response that stays valid at [FreshInstances]; see [WithConfiguration].
 	configuration bool
 	// awaited makes every poll send the request again.
 	awaited bool
-	// seenBy is the attempt that last got it from AWS.
+	// seenBy is the attempt that last fetched this response from AWS.
 	seenBy *Attempt
 }
 
@@ -69,8 +70,8 @@ type Attempt struct {
 	ended   bool
 }
 
-// Changed says where an attempt was allowed to change something. State is Quorate's own documents in S3, AWS all else there,
-// and Cluster is Kubernetes and etcd.
+// Changed records where an attempt was allowed to write. State means Quorate's own documents in S3, AWS means anything else in
+// AWS, and Cluster means Kubernetes and etcd.
 type Changed struct{ State, AWS, Cluster bool }
 
 type (
@@ -99,40 +100,42 @@ func (a *Attempt) End() {
 	a.ended = true
 }
 
-// Changed is what the attempt has changed so far.
+// Changed returns where the attempt has written so far.
 func (a *Attempt) Changed() Changed {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
 	return a.changed
 }
 
-// Needs is above the freshness of the attempt if it was refused a change, or if an awaited response is no longer the same.
+// Needs returns the freshness that the reconcile requires. It is higher than the attempt's own if a write was refused, or if an
+// awaited response has changed.
 func (a *Attempt) Needs() Freshness {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
 	return a.needs
 }
 
-// WithConfiguration marks reads of what does not change by itself: networks, IAM, launch templates, files in the state store.
-// Instances and Auto Scaling groups are never configuration.
+// WithConfiguration returns a context whose reads are cached as configuration, which does not change by itself: networks, IAM,
+// launch templates, files in the state store. Instances and Auto Scaling groups are never configuration.
 func WithConfiguration(ctx context.Context) context.Context {
 	return context.WithValue(ctx, configurationKey{}, true)
 }
 
-// WithAwaited marks reads that every poll sends.
+// WithAwaited returns a context whose reads are sent to AWS in every [Poll], because the caller waits for them to change.
 func WithAwaited(ctx context.Context) context.Context {
 	return context.WithValue(ctx, awaitedKey{}, true)
 }
 
 // CheckFresh must be called before a change to Kubernetes or etcd. In a poll it returns a [*condition.WaitError].
 func CheckFresh(ctx context.Context) error {
-	if a := attemptOf(ctx); a != nil {
+	if a := activeAttempt(ctx); a != nil {
 		return a.allowWrite(FreshInstances, &a.changed.Cluster, func(requestKey) bool { return false })
 	}
 	return nil
 }
 
-func attemptOf(ctx context.Context) *Attempt {
+// activeAttempt returns the attempt of the context, or nil if there is none or it has ended.
+func activeAttempt(ctx context.Context) *Attempt {
 	a, _ := ctx.Value(attemptKey{}).(*Attempt)
 	if a == nil {
 		return nil
@@ -145,11 +148,13 @@ func attemptOf(ctx context.Context) *Attempt {
 	return a
 }
 
+// errStale returns the error that ends a reconcile whose cached observations are too old for its next step.
 func errStale() error {
 	return &condition.WaitError{Reason: condition.Of(condition.LeftToNext, "why", "the next step needs a fresh observation"), Idle: true}
 }
 
-// allowWrite refuses a change that needs a fresher attempt. Otherwise it drops the responses that the change invalidates.
+// allowWrite returns [errStale] if the write needs a fresher attempt. Otherwise it sets *changed and drops the cached responses
+// that the write invalidates.
 func (a *Attempt) allowWrite(needs Freshness, changed *bool, invalidates func(requestKey) bool) error {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
@@ -162,24 +167,29 @@ func (a *Attempt) allowWrite(needs Freshness, changed *bool, invalidates func(re
 	return nil
 }
 
-// write invalidates a state document, or, for a change of configuration, all that is known of the service. What is known of
-// instances needs no invalidation: the attempt after a change reads it again.
-func (a *Attempt) write(service string, input any) error {
-	needs := freshnessFor(input)
+// allowAWSWrite is [Attempt.allowWrite] for a mutating AWS call. A configuration change invalidates all cached responses of the
+// service, and a write of a state document invalidates that document. Responses about instances need no invalidation, because
+// the attempt after a change reads them again.
+func (a *Attempt) allowAWSWrite(service string, input any) error {
+	needs := requiredFreshness(input)
 	put, isObject := input.(*s3.PutObjectInput)
 	changed := &a.changed.AWS
 	if isObject && needs == FreshInstances {
 		changed = &a.changed.State
 	}
 	return a.allowWrite(needs, changed, func(k requestKey) bool {
-		return k.service == service && (needs == FreshAll || isObject && strings.Contains(k.input, path.Base(aws.ToString(put.Key))))
+		if k.service != service {
+			return false
+		}
+		return needs == FreshAll || isObject && strings.Contains(k.input, path.Base(aws.ToString(put.Key)))
 	})
 }
 
-// useCache comes before the lease and the permit are checked, and before calls are counted.
+// useCache adds the middleware that serves reads from the [Cache] and refuses writes that need a fresher attempt. It runs
+// before the lease and the permit are checked, and before calls are counted.
 func useCache(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/cache", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-		a := attemptOf(ctx)
+		a := activeAttempt(ctx)
 		operation := awsmiddleware.GetOperationName(ctx)
 		switch {
 		case a == nil, isDryRun(in.Parameters), slices.Contains(credentialRefresh, operation):
@@ -187,31 +197,31 @@ func useCache(stack *middleware.Stack) error {
 			if put, is := in.Parameters.(*s3.PutObjectInput); is && isStateDocument(put.Key) && ctx.Value(configurationKey{}) != nil {
 				return a.writeThrough(ctx, put, in, next)
 			}
-			if err := a.write(awsmiddleware.GetServiceID(ctx), in.Parameters); err != nil {
+			if err := a.allowAWSWrite(awsmiddleware.GetServiceID(ctx), in.Parameters); err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
 		default:
-			return a.read(ctx, in, next)
+			return a.readThrough(ctx, in, next)
 		}
 		return next.HandleInitialize(ctx, in)
 	}), middleware.After)
 }
 
-// writeThrough writes a document that only the lease holder writes, and stores it as the response to the reads that the write
-// invalidates. After an error the next read goes to S3.
+// writeThrough writes a state document to S3 and updates the cached reads of it. That is safe because only the lease holder
+// writes such documents. After an error the cached reads stay invalidated, so the next read goes to S3.
 func (a *Attempt) writeThrough(ctx context.Context, put *s3.PutObjectInput, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
 	reads := a.cache.readsOf(put)
-	if err := a.write(awsmiddleware.GetServiceID(ctx), put); err != nil {
+	if err := a.allowAWSWrite(awsmiddleware.GetServiceID(ctx), put); err != nil {
 		return out, metadata, err
 	}
 	body, rereadable := put.Body.(*bytes.Reader)
 	out, metadata, err = next.HandleInitialize(ctx, in)
 	if written, succeeded := out.Result.(*s3.PutObjectOutput); err == nil && succeeded && rereadable {
-		fresh, storable := encode(&s3.GetObjectOutput{ETag: written.ETag, Body: io.NopCloser(io.NewSectionReader(body, 0, body.Size()))}, nil)
+		fresh, storable := encodeResponse(&s3.GetObjectOutput{ETag: written.ETag, Body: io.NopCloser(io.NewSectionReader(body, 0, body.Size()))}, nil)
 		fresh.configuration = true
 		fresh.seenBy = a
 		for _, key := range reads {
-			a.store(key, fresh, storable)
+			a.storeResponse(key, fresh, storable)
 		}
 	}
 	return out, metadata, err
@@ -223,11 +233,16 @@ func (c *Cache) readsOf(put *s3.PutObjectInput) []requestKey {
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(slices.Collect(maps.Keys(c.responses)), func(k requestKey) bool {
 		var get struct{ Bucket, Key string }
-		return k.operation != "GetObject" || json.Unmarshal([]byte(k.input), &get) != nil || get.Bucket != aws.ToString(put.Bucket) || get.Key != aws.ToString(put.Key)
+		if k.operation != "GetObject" || json.Unmarshal([]byte(k.input), &get) != nil {
+			return true
+		}
+		return get.Bucket != aws.ToString(put.Bucket) || get.Key != aws.ToString(put.Key)
 	})
 }
 
-func (a *Attempt) read(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
+// readThrough serves a read from the cache if the attempt's freshness allows it. Otherwise it sends the request and caches the
+// response. It returns [errStale] if a poll finds that the response has changed.
+func (a *Attempt) readThrough(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
 	service := awsmiddleware.GetServiceID(ctx)
 	operation := awsmiddleware.GetOperationName(ctx)
 	planning := ctx.Value(configurationKey{}) != nil
@@ -237,23 +252,27 @@ func (a *Attempt) read(ctx context.Context, in middleware.InitializeInput, next 
 		return next.HandleInitialize(ctx, in)
 	}
 	key := requestKey{service, awsmiddleware.GetRegion(ctx), operation, string(input)}
-	if out.Result, err = a.load(key, configuration); out.Result != nil || err != nil {
+	if out.Result, err = a.loadResponse(key, configuration); out.Result != nil || err != nil {
 		return out, metadata, err
 	}
 	out, metadata, err = next.HandleInitialize(ctx, in)
-	fresh, storable := encode(out.Result, err)
+	fresh, storable := encodeResponse(out.Result, err)
 	fresh.configuration = configuration
 	fresh.seenBy = a
-	// The plan's list of all groups shows every launch, loss and mark, so the reads of single groups need not be awaited.
-	fresh.awaited = !configuration && (ctx.Value(awaitedKey{}) != nil || planning && operation == "DescribeAutoScalingGroups" || inTransition(out.Result))
-	if !a.store(key, fresh, storable) {
+	// The plan's listing of all groups shows every launched or lost instance and every tag, so reads of single groups need not
+	// be awaited.
+	listsAllGroups := planning && operation == "DescribeAutoScalingGroups"
+	if !configuration {
+		fresh.awaited = ctx.Value(awaitedKey{}) != nil || listsAllGroups || isInTransition(out.Result)
+	}
+	if !a.storeResponse(key, fresh, storable) {
 		return middleware.InitializeOutput{}, metadata, errStale()
 	}
 	return out, metadata, err
 }
 
-// load returns nil and no error if the request has to be sent.
-func (a *Attempt) load(key requestKey, configuration bool) (any, error) {
+// loadResponse returns the cached output or error for a request. It returns nil and no error if the request has to be sent.
+func (a *Attempt) loadResponse(key requestKey, configuration bool) (any, error) {
 	a.cache.mu.Lock()
 	r, found := a.cache.responses[key]
 	stale := a.freshness == Poll && a.needs > Poll
@@ -269,8 +288,9 @@ func (a *Attempt) load(key requestKey, configuration bool) (any, error) {
 	return r.decode()
 }
 
-// store reports false if a poll has found that a response is no longer the same.
-func (a *Attempt) store(key requestKey, fresh response, storable bool) bool {
+// storeResponse replaces the cached response, or only deletes the old one if the new one is not storable. In a poll, it returns
+// false if the response has changed or is not storable, and the attempt then needs [FreshInstances].
+func (a *Attempt) storeResponse(key requestKey, fresh response, storable bool) bool {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
 	old, found := a.cache.responses[key]
@@ -279,7 +299,8 @@ func (a *Attempt) store(key requestKey, fresh response, storable bool) bool {
 		fresh.awaited = fresh.awaited || old.awaited && old.seenBy == a
 		a.cache.responses[key] = fresh
 	}
-	if a.freshness == Poll && (!storable || found && !(bytes.Equal(old.json, fresh.json) && bytes.Equal(old.body, fresh.body))) {
+	hasChanged := found && (!bytes.Equal(old.json, fresh.json) || !bytes.Equal(old.body, fresh.body))
+	if a.freshness == Poll && (!storable || hasChanged) {
 		a.needs = max(a.needs, FreshInstances)
 		return false
 	}
@@ -289,7 +310,9 @@ func (a *Attempt) store(key requestKey, fresh response, storable bool) bool {
 // maxCachedObject is the size in bytes up to which an S3 object is stored.
 const maxCachedObject = 4 << 20
 
-func encode(output any, err error) (r response, storable bool) {
+// encodeResponse converts the result of a call to its cached form. Large S3 objects and errors other than "not found" are not
+// storable.
+func encodeResponse(output any, err error) (r response, storable bool) {
 	if err != nil {
 		return response{notFound: err}, NotFound(err) || slices.Contains([]string{"NoSuchKey", "NotFound"}, Code(err))
 	}
@@ -298,14 +321,16 @@ func encode(output any, err error) (r response, storable bool) {
 			return r, false
 		}
 		head := *object
-		head.Body, output = nil, &head
+		head.Body = nil
+		output = &head
 	}
 	r.output = reflect.TypeOf(output).Elem()
 	r.json, err = json.Marshal(output)
 	return r, err == nil
 }
 
-// bufferBody reads the body of an object, and leaves it for the caller to read again, with any error at its place.
+// bufferBody reads up to maxCachedObject bytes of an S3 object, and reports whether that is the whole object. It replaces the
+// object's body so that the caller reads the same bytes, followed by the rest or by the same error.
 func bufferBody(object *s3.GetObjectOutput) (body []byte, complete bool) {
 	stream := object.Body
 	body, err := io.ReadAll(io.LimitReader(stream, maxCachedObject))
@@ -320,10 +345,12 @@ func bufferBody(object *s3.GetObjectOutput) (body []byte, complete bool) {
 	return body, err == nil && len(body) < maxCachedObject
 }
 
+// A failedReader returns err from every read.
 type failedReader struct{ err error }
 
 func (f failedReader) Read([]byte) (int, error) { return 0, f.err }
 
+// decode returns a new copy of the cached output, or the cached "not found" error.
 func (r response) decode() (any, error) {
 	if r.notFound != nil {
 		return nil, r.notFound

@@ -15,22 +15,25 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// The rules of a [Cache]. A read that none of them names is always sent, and a change that none names needs [FreshAll].
+// This file has the rules of a [Cache]. A read that no rule covers is always sent, and a write that no rule covers needs
+// [FreshAll].
 
-// configuredServices leaves out those that the SDK calls for credentials, with the caller's context.
-var configuredServices = []string{
+// configurationServices are the services whose responses can be cached as configuration. It omits the services that the SDK
+// calls for credentials, because those calls use the caller's context.
+var configurationServices = []string{
 	"EC2", "Auto Scaling", "Elastic Load Balancing", "Elastic Load Balancing v2", "IAM", "Route 53", "SQS", "EventBridge", "CloudWatch", "S3", "SSM",
 }
 
+// isConfiguration reports whether the response of a read can be cached as configuration.
 func isConfiguration(service, operation string) bool {
-	return slices.Contains(configuredServices, service) && !slices.Contains([]string{"DescribeAutoScalingGroups", "DescribeInstances", "DescribeWarmPool"}, operation)
+	return slices.Contains(configurationServices, service) && !slices.Contains([]string{"DescribeAutoScalingGroups", "DescribeInstances", "DescribeWarmPool"}, operation)
 }
 
 var instanceReads = strings.Fields(`
 	DescribeAutoScalingGroups DescribeAvailabilityZones DescribeInstanceHealth DescribeInstanceStatus DescribeInstances
 	DescribeScalingActivities DescribeSnapshots DescribeTargetHealth DescribeVolumes DescribeWarmPool`)
 
-// isInstanceState reports whether a poll may reuse the response to a read that is no configuration.
+// isInstanceState reports whether a poll may reuse the response of a read that is not configuration.
 func isInstanceState(operation string, input any) bool {
 	if get, is := input.(*s3.GetObjectInput); is {
 		return isStateDocument(get.Key)
@@ -38,12 +41,13 @@ func isInstanceState(operation string, input any) bool {
 	return slices.Contains(instanceReads, operation)
 }
 
+// isStateDocument reports whether an S3 key is one of Quorate's own JSON documents in a .quorate folder.
 func isStateDocument(key *string) bool {
 	return strings.Contains("/"+aws.ToString(key), "/.quorate/") && strings.HasSuffix(aws.ToString(key), ".json")
 }
 
-// inTransition reports whether a response shows something that is expected to change by itself.
-func inTransition(output any) bool {
+// isInTransition reports whether a response shows something that is expected to change by itself.
+func isInTransition(output any) bool {
 	switch out := output.(type) {
 	case *ec2.DescribeInstancesOutput:
 		return slices.ContainsFunc(out.Reservations, func(r ec2types.Reservation) bool {
@@ -67,8 +71,9 @@ func inTransition(output any) bool {
 	return false
 }
 
-// freshnessFor is what a change needs. Those that do with [FreshInstances] are decided from instances, groups and the gate.
-func freshnessFor(input any) Freshness {
+// requiredFreshness returns the freshness that a mutating call needs. [FreshInstances] is enough for the calls that are decided
+// only from instances, Auto Scaling groups and the quorum gate.
+func requiredFreshness(input any) Freshness {
 	notInstance := func(id string) bool { return !strings.HasPrefix(id, "i-") }
 	instanceLevel := false
 	switch in := input.(type) {

@@ -20,7 +20,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge"
 	"github.com/aws/aws-sdk-go-v2/service/iam"
 	"github.com/aws/aws-sdk-go-v2/service/kms"
-	"github.com/aws/aws-sdk-go-v2/service/pricing"
 	"github.com/aws/aws-sdk-go-v2/service/route53"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/servicequotas"
@@ -30,48 +29,48 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// NoBackoff as [Options.MaxBackoff] retries at once. Tests in simulated time need it: their clock stands still while any
-// goroutine waits for a mutex, so a call that holds one could never finish its backoff.
+// NoBackoff as [Options.MaxBackoff] retries without delay. Tests in simulated time need it. Their clock stops while any
+// goroutine waits for a mutex, so a call that holds a mutex could never finish its backoff.
 const NoBackoff time.Duration = -1
 
-// Options say which account and region to talk to, and how.
+// Options configure the clients that [Load] creates.
 type Options struct {
 	// Region is required.
 	Region string
 	// RoleARN is assumed on top of the default credential chain; empty for none.
 	RoleARN string
-	// ExternalID is sent with it, for a trust policy that asks for one; empty for none.
+	// ExternalID is sent when RoleARN is assumed, for a trust policy that requires one. It may be empty.
 	ExternalID string
 	// SessionName is how CloudTrail shows the assumed role's session.
 	SessionName string
-	// Guard is asked before every mutating call; an error stops the call. Nil
-	// refuses every mutating call, so that a planner cannot change anything by
-	// mistake. Calls whose input says DryRun change nothing and are not asked about.
+	// Guard is called before every mutating call, and an error stops the call. A nil Guard rejects every mutating call, so that
+	// a planner cannot change anything by mistake. Dry runs change nothing and skip the guard.
 	Guard Guard
-	// Until, if set, is when the right ends to change anything, unless it is renewed meanwhile. A mutating request,
-	// retries included, is not sent after that, and given up if it has no answer by then.
+	// Until, if set, returns when the lease expires unless it is renewed. After that time no mutating request or retry is sent,
+	// and one in flight is canceled.
 	Until func() time.Time
-	// Calls counts; nil for no counting.
+	// Calls, if set, counts the requests.
 	Calls *Calls
-	// OnAnswer, if set, hears the end of every request, from many goroutines at once.
+	// OnAnswer, if set, is called after every request, possibly from many goroutines at once.
 	OnAnswer func(Answer)
 	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6
 	// attempts and 20 s, which rides out the usual throttling of a minute.
 	MaxAttempts int
 	MaxBackoff  time.Duration
-	// Pool is shared with other clients; nil for one of their own, without a rate limit.
+	// Pool is shared with other clients. If it is nil, the clients get their own pool, without a rate limit.
 	Pool *Pool
 	// HTTP replaces the SDK's HTTP client; for tests. It must be the same for all clients of a pool.
 	HTTP *http.Client
-	// External clients stand for someone other than Quorate, such as a user at the console in a test. Their disruptive calls
-	// need no [Permit], unless the context has one or is [WithoutPermit]. internal/archtest keeps them out of the product.
+	// External marks clients that act as someone other than Quorate, such as a console user in a test. Their disruptive calls
+	// need no [Permit], unless the context has one or comes from [WithoutPermit]. internal/archtest forbids this option in
+	// product code.
 	External bool
 
-	// clients are the ones made from these options. The permit check reads groups with them.
+	// clients are the clients created from these options. The permit check uses them to describe Auto Scaling groups.
 	clients *Clients
 }
 
-// A Guard says whether a mutating call may go out now: the cluster's lease must still be ours.
+// A Guard returns an error if a mutating call must not be sent now, because this process no longer holds the cluster's lease.
 type Guard func(ctx context.Context, operation string) error
 
 // Clients are the SDK clients of one account and region.
@@ -89,15 +88,12 @@ type Clients struct {
 	Quotas      *servicequotas.Client
 	CloudWatch  *cloudwatch.Client
 	CloudTrail  *cloudtrail.Client
-	// Pricing has endpoints in few regions: us-east-1 and, for China, cn-northwest-1.
-	Pricing *pricing.Client
-	S3      *s3.Client
-	SSM     *ssm.Client
-	STS     *sts.Client
+	S3          *s3.Client
+	SSM         *ssm.Client
+	STS         *sts.Client
 }
 
-// Load makes the clients. It reads the SDK's usual environment and files, and makes
-// no call to AWS.
+// Load creates the clients. It reads the SDK's usual environment variables and config files, and makes no call to AWS.
 func Load(ctx context.Context, o Options) (Clients, error) {
 	if o.Region == "" {
 		return Clients{}, fmt.Errorf("no AWS region")
@@ -110,8 +106,8 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	if err != nil {
 		return Clients{}, err
 	}
-	cfg.Retryer = o.retryer
-	cfg.APIOptions = []func(*middleware.Stack) error{recordReads, useCache, o.watch, punctual, completeAnswers}
+	cfg.Retryer = o.newRetryer
+	cfg.APIOptions = []func(*middleware.Stack) error{recordReads, useCache, o.guardAndCountCalls, enforceDeadline, rejectIncompleteResponses}
 	if o.RoleARN != "" {
 		cfg.Credentials = o.Pool.assumeRole(cfg, o)
 	}
@@ -128,8 +124,7 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 		EventBridge: eventbridge.NewFromConfig(cfg),
 		CloudWatch:  cloudwatch.NewFromConfig(cfg),
 		CloudTrail:  cloudtrail.NewFromConfig(cfg),
-		Pricing:     pricing.NewFromConfig(cfg),
-		S3:          s3.NewFromConfig(cfg, pathStyle),
+		S3:          s3.NewFromConfig(cfg, usePathStyle),
 		Quotas:      servicequotas.NewFromConfig(cfg),
 		SSM:         ssm.NewFromConfig(cfg),
 		STS:         sts.NewFromConfig(cfg),
@@ -137,11 +132,11 @@ func Load(ctx context.Context, o Options) (Clients, error) {
 	return *o.clients, nil
 }
 
-// pathStyle keeps the names of buckets out of the host, where the user set an endpoint: names with dots
-// make no host below it that DNS resolves.
-func pathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
+// usePathStyle puts the bucket name in the URL's path if the user has set a custom endpoint. A bucket name with dots would
+// otherwise give a host name that DNS does not resolve.
+func usePathStyle(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil }
 
-func (o Options) retryer() aws.Retryer {
+func (o Options) newRetryer() aws.Retryer {
 	return retry.NewStandard(func(s *retry.StandardOptions) {
 		s.MaxAttempts = cmp.Or(o.MaxAttempts, 6)
 		s.MaxBackoff = cmp.Or(o.MaxBackoff, 20*time.Second)

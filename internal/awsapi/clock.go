@@ -8,17 +8,17 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// ahead is by how much AWS's clock is ahead of this computer's, in nanoseconds.
-var ahead atomic.Int64
+// clockSkew is how far AWS's clock is ahead of the local clock, in nanoseconds.
+var clockSkew atomic.Int64
 
-// Now is the time by AWS's clock, as far as its answers told: instances, volumes and snapshots have their times from it. Where
-// this computer's clock is wrong, an instance that boots would seem to have had its time.
-func Now() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+// Now returns the current time on AWS's clock, estimated from the Date header of its responses. Use it to compute the age of
+// instances, volumes and snapshots. With a wrong local clock, a booting instance could otherwise appear to have timed out.
+func Now() time.Time { return time.Now().Add(time.Duration(clockSkew.Load())) }
 
-// hear sets the clock by the date of an answer. Less than a minute is how long answers take, and no difference.
-func hear(answer middleware.Metadata) {
-	skew, dated := awsmiddleware.GetAttemptSkew(answer)
-	if dated && (skew-time.Duration(ahead.Load())).Abs() >= time.Minute {
-		ahead.Store(int64(skew))
+// updateClockSkew updates clockSkew from the date of a response. It ignores changes below a minute, which latency can explain.
+func updateClockSkew(metadata middleware.Metadata) {
+	skew, hasDate := awsmiddleware.GetAttemptSkew(metadata)
+	if hasDate && (skew-time.Duration(clockSkew.Load())).Abs() >= time.Minute {
+		clockSkew.Store(int64(skew))
 	}
 }

@@ -12,29 +12,29 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// overdue reports whether the deadline of ctx is over. It reads the clocks itself: a process that was stopped goes on
-// before its timers fire, and the monotonic clock stands still while the computer sleeps.
-func overdue(ctx context.Context) bool {
+// isPastDeadline reports whether the deadline of ctx has been reached. It reads both the monotonic and the wall clock instead
+// of ctx.Err: a suspended process resumes before its timers fire, and the monotonic clock stops while the host sleeps.
+func isPastDeadline(ctx context.Context) bool {
 	until, bounded := ctx.Deadline()
 	now := time.Now()
 	return bounded && (!now.Before(until) || !now.Round(0).Before(until))
 }
 
-// punctual checks a request's deadline again just before its bytes go to the socket. Signing, connecting and the queues
-// of net/http come after the checks of lease and verdict, and a process can be stopped in any of them. AWS has no
-// fencing token, so nothing can close the gap between this check and the system call.
-func punctual(stack *middleware.Stack) error {
+// enforceDeadline adds middleware that checks a request's deadline again just before its bytes are written to the socket.
+// Signing, connecting and queuing in net/http happen after the lease and the permit are checked, and the process can be
+// suspended during any of them. AWS has no fencing token, so the gap between this check and the system call cannot be closed.
+func enforceDeadline(stack *middleware.Stack) error {
 	check := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
 		if request, isHTTP := in.Request.(*smithyhttp.Request); isHTTP && request.GetStream() != nil {
-			if in.Request, err = request.SetStream(punctualBody{request.GetStream(), func() bool { return overdue(ctx) }}); err != nil {
+			if in.Request, err = request.SetStream(deadlineBody{request.GetStream(), func() bool { return isPastDeadline(ctx) }}); err != nil {
 				return out, metadata, err
 			}
 		}
 		var conn atomic.Pointer[net.Conn]
 		return next.HandleDeserialize(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 			GotConn: func(got httptrace.GotConnInfo) { conn.Store(&got.Conn) },
-			WroteHeaders: func() { // into a buffer; they are all of a request that has no body
-				if c := conn.Load(); c != nil && overdue(ctx) {
+			WroteHeaders: func() { // the headers are still buffered; a request without a body has no later check
+				if c := conn.Load(); c != nil && isPastDeadline(ctx) {
 					_ = (*c).Close()
 				}
 			},
@@ -43,18 +43,19 @@ func punctual(stack *middleware.Stack) error {
 	return stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/punctual", check), middleware.After)
 }
 
-// punctualBody is the body of a request, which breaks off when the request is overdue.
+// deadlineBody is a request body whose reads fail once the request's deadline is reached.
 //
-// It must not be an [io.WriterTo]. smithy-go (1.28.8) closes the body as soon as the answer begins; a WriterTo then ends
-// in EOF, and net/http closes the connection under the answer. On loopback that loses a few answers in a hundred.
-type punctualBody struct {
-	body    io.Reader
-	overdue func() bool
+// It must not implement [io.WriterTo]. smithy-go (1.28.8) closes the body as soon as the response begins. A WriterTo then fails
+// with EOF, and net/http closes the connection while the response is still being read. On loopback that loses a few percent of
+// the responses.
+type deadlineBody struct {
+	body           io.Reader
+	isPastDeadline func() bool
 }
 
-func (b punctualBody) Read(p []byte) (int, error) {
+func (b deadlineBody) Read(p []byte) (int, error) {
 	n, err := b.body.Read(p)
-	if b.overdue() {
+	if b.isPastDeadline() {
 		return 0, context.DeadlineExceeded
 	}
 	return n, err

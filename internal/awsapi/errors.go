@@ -11,7 +11,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// Code is AWS's error code, or empty if the error did not come from AWS.
+// Code returns AWS's error code, or "" if the error did not come from AWS.
 func Code(err error) string {
 	api, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
@@ -20,9 +20,9 @@ func Code(err error) string {
 	return api.ErrorCode()
 }
 
-var serverCodes = codes("InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable")
+var serverCodes = codeSet("InternalError", "InternalFailure", "InternalServerError", "ServiceUnavailable", "Unavailable")
 
-func codes(list ...string) map[string]bool {
+func codeSet(list ...string) map[string]bool {
 	set := map[string]bool{}
 	for _, c := range list {
 		set[c] = true
@@ -30,123 +30,130 @@ func codes(list ...string) map[string]bool {
 	return set
 }
 
-// Throttled reports that AWS refused the call because there were too many.
+// Throttled reports whether AWS rejected the call because of its rate limits.
 func Throttled(err error) bool {
 	_, ok := retry.DefaultThrottleErrorCodes[Code(err)]
 	return ok
 }
 
-var notFoundCodes = codes("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound", "NatGatewayNotFound", "InvalidKeyPair.NotFound",
+var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroupNotFound", "ListenerNotFound", "NatGatewayNotFound", "InvalidKeyPair.NotFound",
 	"InvalidLaunchTemplateId.VersionNotFound", "InvalidAMIID.Unavailable",
 	"AWS.SimpleQueueService.NonExistentQueue", "QueueDoesNotExist", "ResourceNotFound", "NoSuchHostedZone", "VPCAssociationNotFound", "ParameterNotFound", "ParameterVersionNotFound", "InvalidVPCId",
 	"SubnetNotFound", "AllocationIdNotFound",
 	"NoSuchKey")
 
-// notFoundWords are how Auto Scaling, which has one code for almost everything, says
-// that a group or a lifecycle hook is not there.
-var notFoundWords = regexp.MustCompile(`not found|No Lifecycle Hook found`)
+// notFoundMessage matches Auto Scaling's messages for a missing group or lifecycle hook. Auto Scaling uses the code
+// ValidationError for almost every error.
+var notFoundMessage = regexp.MustCompile(`not found|No Lifecycle Hook found`)
 
-// NotFound reports that the thing asked for does not exist, or not yet: AWS's reads
-// may lag behind its writes.
+// NotFound reports whether the error says that a resource does not exist. A new resource may only be invisible so far, because
+// AWS's reads are eventually consistent.
 func NotFound(err error) bool {
 	code := Code(err)
-	return notFoundCodes[code] || strings.HasSuffix(code, ".NotFound") || strings.HasSuffix(code, "NotFoundException") ||
-		(code == "ValidationError" && notFoundWords.MatchString(err.Error())) || refusedBatch(err, "but it was not found")
+	switch {
+	case notFoundCodes[code], strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
+		return true
+	case code == "ValidationError" && notFoundMessage.MatchString(err.Error()):
+		return true
+	}
+	return isInvalidChangeBatch(err, "but it was not found")
 }
 
-// refusedBatch reports that Route 53 refused a batch of changes for a reason. The
-// reasons come in either of two places, and have no codes.
-func refusedBatch(err error, reason string) bool {
-	refused, ok := errors.AsType[*types.InvalidChangeBatch](err)
-	return ok && strings.Contains(strings.Join(append(refused.Messages, refused.ErrorMessage()), " "), reason)
+// isInvalidChangeBatch reports whether Route 53 rejected a change batch with a message that contains reason. Route 53 has no
+// codes for these reasons, and puts the message in either of two fields.
+func isInvalidChangeBatch(err error, reason string) bool {
+	batchErr, ok := errors.AsType[*types.InvalidChangeBatch](err)
+	return ok && strings.Contains(strings.Join(append(batchErr.Messages, batchErr.ErrorMessage()), " "), reason)
 }
 
-var existsCodes = codes("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
+var existsCodes = codeSet("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.Duplicate", "InvalidKeyPair.Duplicate",
 	"InvalidLaunchTemplateName.AlreadyExistsException", "DuplicateLoadBalancerName", "DuplicateTargetGroupName",
 	"DuplicateListener", "InvalidPermission.Duplicate", "InvalidSubnet.Conflict", "RouteAlreadyExists", "Resource.AlreadyAssociated",
 	"ConflictingDomainExists", "QueueAlreadyExists", "QueueNameExists",
-	"PreconditionFailed") // S3's, where an object must not be there yet
+	"PreconditionFailed") // from S3, for a write with If-None-Match
 
-// AlreadyExists reports that what a call should create is there already: made by an earlier call, or by another caller.
+// AlreadyExists reports whether the resource that a call should create exists already, from an earlier call or another caller.
 func AlreadyExists(err error) bool {
-	return existsCodes[Code(err)] || refusedBatch(err, "but it already exists")
+	return existsCodes[Code(err)] || isInvalidChangeBatch(err, "but it already exists")
 }
 
-var busyCodes = codes("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse", "InvalidIPAddress.InUse",
+var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse", "ResourceInUseFault", "VolumeInUse", "InvalidIPAddress.InUse",
 	"ScalingActivityInProgress", "ResourceContention", "IncorrectState", "IncorrectInstanceState", "InvalidState", "OperationNotPermitted",
 	"IncorrectModificationState", "VolumeModificationRateExceeded", "AuthFailure.InUse",
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
-// otherwise are codes that mean something else for an operation than for the rest: whether to wait helps there.
-var otherwise = map[[2]string]bool{
-	// The address belongs to a NAT gateway, also while that is going.
+// busyOverrides has the result of [Busy] for the pairs of operation and error code that deviate from busyCodes.
+var busyOverrides = map[[2]string]bool{
+	// The address still belongs to a NAT gateway, which may be in the middle of its deletion.
 	{"ReleaseAddress", "AuthFailure"}: true,
-	// A user has protected the instance, and has to take that back.
+	// The instance has termination protection, which a user must turn off.
 	{"TerminateInstances", "OperationNotPermitted"}: false,
 }
 
-// Busy reports that something else must end first: a child must go, a state must
-// settle. Time, or another step, repairs it.
+// Busy reports whether the call conflicts with the current state of a resource: for example, it still has dependents, or
+// another change is in progress. Waiting, or another step of the plan, resolves such an error.
 func Busy(err error) bool {
-	if op, called := errors.AsType[*smithy.OperationError](err); called {
-		if busy, special := otherwise[[2]string{op.Operation(), Code(err)}]; special {
+	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
+		if busy, overridden := busyOverrides[[2]string{op.Operation(), Code(err)}]; overridden {
 			return busy
 		}
 	}
-	return busyCodes[Code(err)] || refusedBatch(err, "do not match the current values")
+	return busyCodes[Code(err)] || isInvalidChangeBatch(err, "do not match the current values")
 }
 
-// propagationWords are how EC2 and Auto Scaling refuse an instance profile or a service-linked role that IAM has only just created.
-var propagationWords = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
+// propagationMessage matches how EC2 and Auto Scaling reject an instance profile or a service-linked role that IAM has only
+// just created.
+var propagationMessage = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
 
-// Propagating reports that another service does not know yet what IAM has. AWS has no error code for that.
+// Propagating reports whether the call failed because a change in IAM has not reached the called service yet. AWS has no error
+// code for this.
 func Propagating(err error) bool {
 	code := Code(err)
-	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationWords.MatchString(err.Error())
+	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(err.Error())
 }
 
-// UnknownPrincipal reports that IAM refused a trust policy because it does not know a principal, or not yet.
+// UnknownPrincipal reports whether IAM rejected a trust policy because a principal does not exist, or is not visible yet.
 func UnknownPrincipal(err error) bool {
 	return Code(err) == "MalformedPolicyDocument" && strings.Contains(err.Error(), "Invalid principal")
 }
 
-// DeniedByOrganizations reports that a service control policy, and not a policy of the caller, denied the call.
+// DeniedByOrganizations reports whether a service control policy, rather than the caller's own policy, denied the call.
 func DeniedByOrganizations(err error) bool {
 	_, denied := Denied(err)
 	return denied && strings.Contains(err.Error(), "service control policy")
 }
 
-// DryRunPassed reports that EC2 would have carried out a call whose input says DryRun.
+// DryRunPassed reports whether EC2 says that a call with DryRun set would have succeeded.
 func DryRunPassed(err error) bool { return Code(err) == "DryRunOperation" }
 
 var (
 	deniedCodes = []string{"UnauthorizedOperation", "AccessDenied", "AccessDeniedException", "AuthorizationError", "UnauthorizedAccess",
-		"Forbidden"} // S3's where an answer has no body
-	credCodes   = []string{"InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "ExpiredTokenException", "UnrecognizedClientException", "InvalidAccessKeyId"}
-	missingWord = regexp.MustCompile(`to perform: ([a-z0-9-]+:[A-Za-z]+)`)
+		"Forbidden"} // from S3, if the response has no body
+	badCredentialCodes  = []string{"InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "ExpiredTokenException", "UnrecognizedClientException", "InvalidAccessKeyId"}
+	deniedActionPattern = regexp.MustCompile(`to perform: ([a-z0-9-]+:[A-Za-z]+)`)
 )
 
-// Denied reports that IAM refused the call, and which action is missing, such as "ec2:CreateVpc". AWS's message names
-// it, which may be another one than that of the call: where it does not, it is that of the operation.
+// Denied reports whether IAM denied the call, and returns the missing action, such as "ec2:CreateVpc". The action comes from
+// AWS's message, and may differ from the called operation. If the message names none, it is the operation's own action.
 func Denied(err error) (action string, denied bool) {
 	if !slices.Contains(deniedCodes, Code(err)) {
 		return "", false
 	}
-	if named := missingWord.FindStringSubmatch(err.Error()); named != nil {
-		return named[1], true
+	if match := deniedActionPattern.FindStringSubmatch(err.Error()); match != nil {
+		return match[1], true
 	}
-	if strings.Contains(err.Error(), "not authorized to use launch template") { // Auto Scaling says no more
+	if strings.Contains(err.Error(), "not authorized to use launch template") { // Auto Scaling does not say which action
 		return "ec2:RunInstances, ec2:CreateTags or iam:PassRole", true
 	}
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
-		return actionOf(op.Service(), op.Operation()), true
+		return iamAction(op.Service(), op.Operation()), true
 	}
 	return "", true
 }
 
-// actionOf is how IAM calls an operation of a service that the SDK calls so.
-func actionOf(service, operation string) string {
+// iamAction returns the IAM action for an SDK service ID and operation, such as "s3:GetObject" for S3's HeadObject.
+func iamAction(service, operation string) string {
 	service = strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(service, " ", "")), "v2")
 	switch service + ":" + operation {
 	case "s3:HeadObject":
@@ -160,31 +167,31 @@ func actionOf(service, operation string) string {
 	return service + ":" + operation
 }
 
-// Remedy is what to do about actions that were denied. It is short, so that a commit status has room for it.
+// Remedy returns advice on how to fix denied IAM actions. It is short enough for a commit status.
 func Remedy(actions ...string) string {
-	use := "--plan"
+	flag := "--plan"
 	for _, action := range actions {
-		switch _, operation, _ := strings.Cut(action, ":"); {
-		case operation == "AssumeRole": // no policy that iam-policy prints has it
+		_, operation, _ := strings.Cut(action, ":")
+		switch {
+		case operation == "AssumeRole": // the policies from quorate iam-policy never include it
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
 		case Mutating(operation) || operation == "LookupEvents":
-			use = "--apply"
+			flag = "--apply"
 		}
 	}
-	return "grant what quorate iam-policy " + use + " prints"
+	return "grant what quorate iam-policy " + flag + " prints"
 }
 
-// BadCredentials reports that AWS does not accept who we say we are, or that no
-// credentials were found at all.
+// BadCredentials reports whether AWS rejected the credentials, or the SDK found none.
 func BadCredentials(err error) bool {
-	if Code(err) == "AuthFailure" { // EC2 says so, too, of things that belong to another owner
+	if Code(err) == "AuthFailure" { // EC2 also uses this code for resources of another account
 		return !strings.Contains(err.Error(), "to access the specified resource")
 	}
-	return slices.Contains(credCodes, Code(err)) || strings.Contains(err.Error(), "get credentials") ||
+	return slices.Contains(badCredentialCodes, Code(err)) || strings.Contains(err.Error(), "get credentials") ||
 		strings.Contains(err.Error(), "failed to refresh cached credentials")
 }
 
-// LostAnswer reports that a call that is sent once may have worked although its answer never came.
+// LostAnswer reports whether err wraps a [LostAnswerError]: the call may have taken effect, and was not retried.
 func LostAnswer(err error) bool {
 	_, ok := errors.AsType[*LostAnswerError](err)
 	return ok

@@ -13,97 +13,103 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Explain is the sentence of [Reason].
+// Explain returns the message of [Reason].
 func Explain(err error) string { return Reason(err).String() }
 
-// Reason turns the error of one or of many AWS calls into one condition. What
-// many calls met alike is said once, the gravest first, since it is the one to repair; all
-// actions that IAM denied are named together. Errors it knows nothing better about are quoted.
+// Reason summarizes the error of one AWS call, or the joined errors of many, as one condition. err must not be nil.
+//
+// Errors with the same cause count once, and all actions that IAM denied are listed together. The condition describes the most
+// serious cause and says how many others there are. Unrecognized errors are quoted.
 func Reason(err error) condition.Condition {
-	var told []reason
-	var actions []string
-	for _, e := range joined(err) {
+	var reasons []rankedReason
+	var deniedActions []string
+	for _, e := range splitJoinedErrors(err) {
 		if action, is := Denied(e); is {
-			actions = append(actions, action)
+			deniedActions = append(deniedActions, action)
 			continue
 		}
-		told = append(told, tell(e))
+		reasons = append(reasons, explainError(e))
 	}
-	slices.Sort(actions)
-	if actions = slices.Compact(actions); len(actions) > 0 {
-		told = append(told, reason{denied, condition.Of(condition.AccessDenied, "actions", strings.Join(actions, ", "), "how", Remedy(actions...))})
+	slices.Sort(deniedActions)
+	if deniedActions = slices.Compact(deniedActions); len(deniedActions) > 0 {
+		reasons = append(reasons, rankedReason{rankDenied, condition.Of(condition.AccessDenied, "actions", strings.Join(deniedActions, ", "), "how", Remedy(deniedActions...))})
 	}
-	slices.SortFunc(told, func(a, b reason) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String())) })
-	told = slices.CompactFunc(told, reason.alike)
-	if more := len(told) - 1; more > 0 {
-		return told[0].Suffix(" (" + printable.More(more) + ")")
+	slices.SortFunc(reasons, func(a, b rankedReason) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String()))
+	})
+	reasons = slices.CompactFunc(reasons, rankedReason.hasSameCause)
+	if more := len(reasons) - 1; more > 0 {
+		return reasons[0].Suffix(" (" + printable.More(more) + ")")
 	}
-	return told[0].Condition
+	return reasons[0].Condition
 }
 
-// rank orders what went wrong: what an operator must repair, before what may repair itself.
+// rank orders causes of failure. Those that an operator must fix come before those that may resolve themselves.
 type rank int
 
 const (
-	denied rank = iota
-	credentials
-	unknown
-	unreached
-	throttled
+	rankDenied rank = iota
+	rankCredentials
+	rankUnknown
+	rankUnreachable
+	rankThrottled
 )
 
-type reason struct {
+// A rankedReason is the explanation of one error, with its priority.
+type rankedReason struct {
 	rank rank
 	condition.Condition
 }
 
-// alike is true of what is repaired in one go: services have words of their own for it.
-func (r reason) alike(other reason) bool {
-	return r.rank == other.rank && (r.rank != unknown || r.String() == other.String())
+// hasSameCause reports whether one fix resolves both errors. Services word the same cause differently, so only unrecognized
+// errors are compared by their text.
+func (r rankedReason) hasSameCause(other rankedReason) bool {
+	return r.rank == other.rank && (r.rank != rankUnknown || r.String() == other.String())
 }
 
-// tell is the reason of one call's error.
-func tell(err error) reason {
+// explainError returns the ranked explanation of a single call's error.
+func explainError(err error) rankedReason {
 	lost, isLost := errors.AsType[*LostAnswerError](err)
-	send, unsent := errors.AsType[*smithyhttp.RequestSendError](err)
+	sendErr, isSendErr := errors.AsType[*smithyhttp.RequestSendError](err)
 	expired, isExpired := errors.AsType[*ExpiredPermitError](err)
 	missing, isMissing := errors.AsType[*NoPermitError](err)
 	wait, isWait := errors.AsType[*condition.WaitError](err)
 	_, inCall := errors.AsType[*smithy.OperationError](err)
 	switch {
 	case isWait && inCall: // no permit was issued
-		return reason{throttled, wait.Reason}
+		return rankedReason{rankThrottled, wait.Reason}
 	case isMissing:
-		return reason{unknown, missing.reason()}
+		return rankedReason{rankUnknown, missing.reason()}
 	case isExpired:
-		return reason{throttled, expired.reason()}
+		return rankedReason{rankThrottled, expired.reason()}
 	case isLost:
-		why := tell(lost.Err)
-		return reason{why.rank, lost.reason(why.String())}
+		why := explainError(lost.Err)
+		return rankedReason{why.rank, lost.reason(why.String())}
 	case BadCredentials(err) && Code(err) == "":
-		return reason{credentials, withoutCredentials(err)}
+		return rankedReason{rankCredentials, explainMissingCredentials(err)}
 	case BadCredentials(err):
-		return reason{credentials, condition.Of(condition.CredentialsRefused, "why", last(err))}
+		return rankedReason{rankCredentials, condition.Of(condition.CredentialsRefused, "why", errorMessage(err))}
 	case Throttled(err):
-		return reason{throttled, condition.Of(condition.Throttled, "why", last(err))}
-	case unsent:
-		return reason{unreached, condition.Of(condition.AWSUnreachable, "why", send.Err)}
+		return rankedReason{rankThrottled, condition.Of(condition.Throttled, "why", errorMessage(err))}
+	case isSendErr:
+		return rankedReason{rankUnreachable, condition.Of(condition.AWSUnreachable, "why", sendErr.Err)}
 	}
-	return reason{unknown, condition.Of(condition.RequestFailed, "why", refusal(err))}
+	return rankedReason{rankUnknown, condition.Of(condition.RequestFailed, "why", describeRejection(err))}
 }
 
-// refusal leaves out what the SDK tells about its request, and keeps what we wrapped around it.
-func refusal(err error) string {
-	op, called := errors.AsType[*smithy.OperationError](err)
-	if !called || Code(err) == "" {
-		return last(err)
+// describeRejection returns the text of an error without the SDK's request details. It keeps the context that Quorate wrapped
+// around the SDK's error.
+func describeRejection(err error) string {
+	op, isOperationErr := errors.AsType[*smithy.OperationError](err)
+	if !isOperationErr || Code(err) == "" {
+		return errorMessage(err)
 	}
-	return strings.Replace(err.Error(), op.Error(), "AWS refused "+op.Operation()+": "+last(err), 1)
+	return strings.Replace(err.Error(), op.Error(), "AWS refused "+op.Operation()+": "+errorMessage(err), 1)
 }
 
-// withoutCredentials says why there are none to sign a call with. The SDK asks the
-// instance's metadata service last, so that one's "no" means that nothing else had any.
-func withoutCredentials(err error) condition.Condition {
+// explainMissingCredentials explains why the SDK has no credentials to sign a call with. The SDK tries the instance metadata
+// service last, so "no EC2 IMDS role found" means that no other provider had credentials either.
+func explainMissingCredentials(err error) condition.Condition {
 	if strings.Contains(err.Error(), "no EC2 IMDS role found") {
 		return condition.Of(condition.CredentialsMissing)
 	}
@@ -111,17 +117,18 @@ func withoutCredentials(err error) condition.Condition {
 	return condition.Of(condition.CredentialsFailed, "why", cmp.Or(why, err.Error()))
 }
 
-// last is the innermost sentence; the SDK wraps it into the story of the call.
-func last(err error) string {
+// errorMessage returns "CODE: MESSAGE" for an AWS API error, without the SDK's wrapping. For any other error it returns the
+// full text.
+func errorMessage(err error) string {
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		return api.ErrorCode() + ": " + api.ErrorMessage()
 	}
 	return err.Error()
 }
 
-// joined takes apart what [errors.Join] put together, however deep; an error that was not
-// joined is its only part, with all that was wrapped around it.
-func joined(err error) []error {
+// splitJoinedErrors flattens errors combined by [errors.Join], at any depth. An error that was not joined is returned as the
+// only element, with its wrapping intact.
+func splitJoinedErrors(err error) []error {
 	for e := err; e != nil; e = errors.Unwrap(e) {
 		list, ok := e.(interface{ Unwrap() []error })
 		if !ok {
@@ -129,9 +136,9 @@ func joined(err error) []error {
 		}
 		var parts []error
 		for _, part := range list.Unwrap() {
-			parts = append(parts, joined(part)...)
+			parts = append(parts, splitJoinedErrors(part)...)
 		}
-		if strings.Contains(e.Error(), "\n") && len(parts) > 1 {
+		if strings.Contains(e.Error(), "\n") && len(parts) > 1 { // errors.Join adds newlines; fmt.Errorf with several %w does not
 			return parts
 		}
 	}

@@ -14,40 +14,40 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// IncompleteError is an answer of AWS that reports success, and lacks what it must have. The SDK reads an empty body as
-// an answer in which everything is empty. To believe that would be to create things twice.
+// IncompleteError reports a successful AWS response that lacks required content. The SDK parses an empty body as a result whose
+// fields are all empty. Trusting such a result would make Quorate create resources that already exist.
 type IncompleteError struct{ Operation string }
 
 func (e *IncompleteError) Error() string {
 	return "AWS answered " + e.Operation + " with success, and without what was asked for"
 }
 
-// RetryableError lets the SDK ask again.
+// RetryableError tells the SDK to retry the call.
 func (e *IncompleteError) RetryableError() bool { return true }
 
-// completeAnswers makes errors of answers that cannot be all of it.
-func completeAnswers(stack *middleware.Stack) error {
-	var named bool // each call has a stack of its own
-	note := func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-		named = names(in.Parameters)
+// rejectIncompleteResponses adds middleware that turns an incomplete response into an [IncompleteError].
+func rejectIncompleteResponses(stack *middleware.Stack) error {
+	var isSpecific bool // each call has a stack of its own
+	inspectRequest := func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+		isSpecific = requestsSpecificResources(in.Parameters)
 		return next.HandleInitialize(ctx, in)
 	}
-	judge := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
+	checkResponse := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (middleware.DeserializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleDeserialize(ctx, in)
-		if operation := awsmiddleware.GetOperationName(ctx); err == nil && incomplete(awsmiddleware.GetServiceID(ctx), operation, named, out) {
+		if operation := awsmiddleware.GetOperationName(ctx); err == nil && isIncomplete(awsmiddleware.GetServiceID(ctx), operation, isSpecific, out) {
 			err = &IncompleteError{operation}
 		}
 		return out, metadata, err
 	}
 	return errors.Join(
-		stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/names", note), middleware.After),
-		stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/completeAnswers", judge), middleware.Before),
+		stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/names", inspectRequest), middleware.After),
+		stack.Deserialize.Add(middleware.DeserializeMiddlewareFunc("quorate/completeAnswers", checkResponse), middleware.Before),
 	)
 }
 
-// names reports that a request is about certain resources. Elastic Load Balancing answers it with a list of them or with
-// an error, and never with an empty list.
-func names(request any) bool {
+// requestsSpecificResources reports whether an Elastic Load Balancing request names or creates specific resources. The response
+// to such a request lists the resources or is an error. It is never an empty list.
+func requestsSpecificResources(request any) bool {
 	switch in := request.(type) {
 	case *elb.DescribeLoadBalancersInput:
 		return len(in.Names)+len(in.LoadBalancerArns) > 0
@@ -61,37 +61,51 @@ func names(request any) bool {
 	return false
 }
 
-// listing are the services whose answers have an element for every list, also for one with nothing in it, as in
-// <volumeSet/>. The others leave empty lists out, so that of theirs only an empty body tells.
-var listing = map[string]bool{"EC2": true, "Auto Scaling": true, "Elastic Load Balancing": true, "Elastic Load Balancing v2": true, "IAM": true, "Route 53": true}
+// servicesWithEmptyLists are the services whose responses have an XML element even for an empty list, as in <volumeSet/>. Other
+// services omit empty lists, so only an empty body shows that their response is incomplete.
+var servicesWithEmptyLists = map[string]bool{"EC2": true, "Auto Scaling": true, "Elastic Load Balancing": true, "Elastic Load Balancing v2": true, "IAM": true, "Route 53": true}
 
-// incomplete judges calls that read, and those that make something, whose answer has its id. What others answer is
-// not relied on: a caller that changed something checks again.
-func incomplete(service, operation string, named bool, out middleware.DeserializeOutput) bool {
+// isIncomplete reports whether a successful response lacks required content. isSpecific is the result of
+// [requestsSpecificResources].
+//
+// It checks reads, and create calls, whose response must have the new ID. Nothing relies on the responses of other calls: a
+// caller that changed something observes it again.
+func isIncomplete(service, operation string, isSpecific bool, out middleware.DeserializeOutput) bool {
 	readOnly := !Mutating(operation)
-	if !listing[service] {
+	if !servicesWithEmptyLists[service] {
 		response, isHTTP := out.RawResponse.(*smithyhttp.Response)
-		return isHTTP && readOnly && operation != "GetObject" && response.ContentLength == 0 && response.Request != nil && response.Request.Method != http.MethodHead
+		if !isHTTP || !readOnly || operation == "GetObject" { // an S3 object may be empty
+			return false
+		}
+		expectsBody := response.Request != nil && response.Request.Method != http.MethodHead
+		return expectsBody && response.ContentLength == 0
 	}
-	has := contentOf(out.Result)
-	if named {
-		return has.entries == 0
+	counts := countFields(out.Result)
+	if isSpecific {
+		return counts.entries == 0
 	}
+	allFieldsMissing := counts.fields > 0 && counts.filled == 0
 	if strings.HasPrefix(operation, "Describe") || strings.HasPrefix(operation, "List") {
-		return has.lists > 0 && has.filledLists == 0 || has.fields > 0 && has.filled == 0
+		allListsMissing := counts.lists > 0 && counts.filledLists == 0
+		return allListsMissing || allFieldsMissing
 	}
-	return (readOnly || makes(operation)) && has.fields > 0 && has.filled == 0
+	return (readOnly || createsResource(operation)) && allFieldsMissing
 }
 
-// Entries counts what the lists of an answer hold.
-func Entries(answer any) int { return contentOf(answer).entries }
+// Entries returns the total length of the top-level slices of an SDK output struct.
+func Entries(output any) int { return countFields(output).entries }
 
-// content counts the fields of an answer, those that were in it, and the entries of its lists.
-type content struct{ fields, filled, lists, filledLists, entries int }
+// fieldCounts summarizes the top-level fields of an SDK output struct.
+type fieldCounts struct {
+	fields, filled     int // all fields, and those that the response had
+	lists, filledLists int // the same for slices only
+	entries            int // the total length of the slices
+}
 
-// contentOf goes by what the SDK makes of an element: an empty list of an empty one, and none of none.
-func contentOf(answer any) (c content) {
-	v := reflect.Indirect(reflect.ValueOf(answer))
+// countFields counts the fields of an SDK output struct. It relies on the SDK parsing an empty XML element as an empty slice,
+// and a missing element as nil.
+func countFields(output any) (c fieldCounts) {
+	v := reflect.Indirect(reflect.ValueOf(output))
 	if v.Kind() != reflect.Struct {
 		return c
 	}
@@ -103,10 +117,12 @@ func contentOf(answer any) (c content) {
 		if !v.Field(i).IsZero() {
 			filled = 1
 		}
-		c.fields = c.fields + 1
-		c.filled = c.filled + filled
+		c.fields++
+		c.filled += filled
 		if v.Field(i).Kind() == reflect.Slice {
-			c.lists, c.filledLists, c.entries = c.lists+1, c.filledLists+filled, c.entries+v.Field(i).Len()
+			c.lists++
+			c.filledLists += filled
+			c.entries += v.Field(i).Len()
 		}
 	}
 	return c

@@ -47,7 +47,7 @@ var disruptive = []string{
 	// Instances.
 	"TerminateInstances", "TerminateInstanceInAutoScalingGroup", "DetachInstances", "DeleteAutoScalingGroup", "DeleteWarmPool",
 	"CompleteLifecycleAction",
-	// Auto Scaling terminates instances by these later.
+	// These make Auto Scaling terminate instances later.
 	"PutScalingPolicy", "PutScheduledUpdateGroupAction",
 	// etcd data.
 	"DetachVolume", "DeleteVolume",
@@ -79,11 +79,11 @@ var harmless = strings.Fields(`
 	SetSecurityGroups SuspendProcesses TagInstanceProfile TagOpenIDConnectProvider TagQueue TagResource TagRole
 	UntagInstanceProfile UntagOpenIDConnectProvider UntagRole UpdateAssumeRolePolicy UpdateOpenIDConnectProviderThumbprint`)
 
-// credentialRefresh are called by the SDK itself, with our middleware, to renew an SSO or console session.
+// credentialRefresh lists the operations that the SDK itself calls, through our middleware, to renew an SSO or console session.
 var credentialRefresh = []string{"CreateToken", "CreateOAuth2Token"}
 
-// conditional has, for each operation, the rule that finds a call harmless for a group that has instances. The rule may
-// assume the type of the input.
+// conditional maps each [Conditional] operation to a function that reports whether a call is harmless for a group that has
+// instances. The function may assume that input has the operation's input type.
 var conditional = map[string]func(input any, group asgtypes.AutoScalingGroup) bool{
 	"UpdateAutoScalingGroup":         isHarmlessUpdate,
 	"AttachLoadBalancerTargetGroups": ignoresBalancerHealth,
@@ -92,7 +92,8 @@ var conditional = map[string]func(input any, group asgtypes.AutoScalingGroup) bo
 	"DeleteLifecycleHook":            releasesNoInstance,
 }
 
-// isHarmlessNow classifies a conditional call. It reads the group itself, so that no caller can be wrong about it.
+// isHarmlessNow reports whether a [Conditional] call is harmless given the current state of its Auto Scaling group. It
+// describes the group itself rather than trust the caller's view.
 func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation string, input any) (bool, error) {
 	name, _ := reflect.TypeAssert[*string](reflect.ValueOf(input).Elem().FieldByName("AutoScalingGroupName"))
 	out, err := api.DescribeAutoScalingGroups(ctx, &autoscaling.DescribeAutoScalingGroupsInput{AutoScalingGroupNames: []string{aws.ToString(name)}})
@@ -103,8 +104,9 @@ func isHarmlessNow(ctx context.Context, api *autoscaling.Client, operation strin
 	return len(group.Instances) == 0 || conditional[operation](input, group), nil
 }
 
-// isHarmlessUpdate clears each parameter that is known to be harmless. Any that is left, including one that a later SDK
-// adds, makes the call disruptive.
+// isHarmlessUpdate reports whether an UpdateAutoScalingGroup call cannot remove instances. It clears each parameter that is
+// known to be harmless in a copy of the input. Any remaining parameter, including one that a later SDK adds, makes the call
+// disruptive.
 func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 	rest := *input.(*autoscaling.UpdateAutoScalingGroupInput)
 	rest.AutoScalingGroupName = nil
@@ -133,11 +135,11 @@ func pinsFloatingVersion(in autoscaling.UpdateAutoScalingGroupInput, group asgty
 	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
 		return false
 	}
-	floats := slices.Contains([]string{"$Latest", "$Default", ""}, aws.ToString(from.Version))
-	return floats && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
+	isFloating := slices.Contains([]string{"$Latest", "$Default", ""}, aws.ToString(from.Version))
+	return isFloating && reflect.DeepEqual(instanceMix(group), instanceMix(updated))
 }
 
-// instanceMix is a group's mixed instances policy without its template; nil if it has none.
+// instanceMix returns a group's mixed instances policy without its launch template, or nil if the group has no such policy.
 func instanceMix(group asgtypes.AutoScalingGroup) []any {
 	if p := group.MixedInstancesPolicy; p != nil && p.LaunchTemplate != nil {
 		return []any{p.LaunchTemplate.Overrides, p.InstancesDistribution}
@@ -145,17 +147,20 @@ func instanceMix(group asgtypes.AutoScalingGroup) []any {
 	return nil
 }
 
-// ignoresBalancerHealth reports that Auto Scaling does not replace instances that a new load balancer finds unhealthy.
+// ignoresBalancerHealth reports whether the group has no ELB health check. Auto Scaling then does not replace instances that a
+// newly attached load balancer finds unhealthy.
 func ignoresBalancerHealth(_ any, group asgtypes.AutoScalingGroup) bool {
 	return !strings.Contains(aws.ToString(group.HealthCheckType), "ELB")
 }
 
+// resumesOnlyLaunches reports whether a ResumeProcesses call resumes only processes that add instances.
 func resumesOnlyLaunches(input any, _ asgtypes.AutoScalingGroup) bool {
 	processes := input.(*autoscaling.ResumeProcessesInput).ScalingProcesses // none means all
 	return len(processes) > 0 && !slices.ContainsFunc(processes, func(p string) bool { return p != "Launch" && p != "AddToLoadBalancer" })
 }
 
-// releasesNoInstance reports that no instance waits at a hook: AWS terminates those when the hook is deleted.
+// releasesNoInstance reports whether no instance is waiting at a lifecycle hook. AWS terminates waiting instances when the hook
+// is deleted.
 func releasesNoInstance(_ any, group asgtypes.AutoScalingGroup) bool {
 	return !slices.ContainsFunc(group.Instances, func(i asgtypes.Instance) bool { return strings.HasSuffix(string(i.LifecycleState), ":Wait") })
 }

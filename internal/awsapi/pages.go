@@ -18,7 +18,7 @@ type Pager[Page, Option any] interface {
 	NextPage(context.Context, ...func(*Option)) (*Page, error)
 }
 
-// All reads all pages.
+// All reads every page of a paginator and concatenates what items extracts from each.
 func All[Page, Option, Item any](ctx context.Context, p Pager[Page, Option], items func(*Page) []Item) ([]Item, error) {
 	var all []Item
 	for p.HasMorePages() {
@@ -31,51 +31,52 @@ func All[Page, Option, Item any](ctx context.Context, p Pager[Page, Option], ite
 	return all, nil
 }
 
-// Texts reads one text of each item, such as its id.
-func Texts[Item any](list []Item, text func(Item) *string) []string {
-	var texts []string
+// Texts returns one string field of each item, such as its ID.
+func Texts[Item any](list []Item, field func(Item) *string) []string {
+	var values []string
 	for _, item := range list {
-		texts = append(texts, aws.ToString(text(item)))
+		values = append(values, aws.ToString(field(item)))
 	}
-	return texts
+	return values
 }
 
-// Each asks one call per item, side by side, and keeps the answers in the order of the
-// items. It waits for all of them and joins their errors.
-func Each[Item, Answer any](ctx context.Context, items []Item, ask func(context.Context, Item) (Answer, error)) ([]Answer, error) {
-	answers := make([]Answer, len(items))
-	questions := make([]func() error, len(items))
+// Each calls fetch for all items concurrently, and returns the results in the order of the items. It waits for all calls and
+// joins their errors.
+func Each[Item, Result any](ctx context.Context, items []Item, fetch func(context.Context, Item) (Result, error)) ([]Result, error) {
+	results := make([]Result, len(items))
+	calls := make([]func() error, len(items))
 	for i, item := range items {
-		questions[i] = func() (err error) { answers[i], err = ask(ctx, item); return }
+		calls[i] = func() (err error) { results[i], err = fetch(ctx, item); return }
 	}
-	return answers, Together(questions...)
+	return results, Together(calls...)
 }
 
-// IfThere is a question whose answer is empty where AWS says that there is no such thing, or none any more.
-func IfThere[Item, Answer any](ask func(context.Context, Item) (Answer, error)) func(context.Context, Item) (Answer, error) {
-	return func(ctx context.Context, item Item) (answer Answer, err error) {
-		if answer, err = ask(ctx, item); err != nil && NotFound(err) {
-			return *new(Answer), nil
+// IfThere wraps fetch so that a [NotFound] error becomes a zero result and no error.
+func IfThere[Item, Result any](fetch func(context.Context, Item) (Result, error)) func(context.Context, Item) (Result, error) {
+	return func(ctx context.Context, item Item) (result Result, err error) {
+		if result, err = fetch(ctx, item); err != nil && NotFound(err) {
+			return *new(Result), nil
 		}
-		return answer, err
+		return result, err
 	}
 }
 
-// Together asks different things side by side. A panic in one of them is its error.
-func Together(questions ...func() error) error {
-	failures := make([]error, len(questions))
-	var all sync.WaitGroup
-	for i, ask := range questions {
-		all.Go(func() {
-			defer condition.Recover(&failures[i])
-			failures[i] = ask()
+// Together runs the functions concurrently, waits for all of them, and joins their errors. A panic in a function becomes its
+// error.
+func Together(calls ...func() error) error {
+	errs := make([]error, len(calls))
+	var wg sync.WaitGroup
+	for i, call := range calls {
+		wg.Go(func() {
+			defer condition.Recover(&errs[i])
+			errs[i] = call()
 		})
 	}
-	all.Wait()
-	return errors.Join(failures...)
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
-// Instances reads all instances that a question finds, out of their reservations.
+// Instances returns the instances of all pages and reservations of a DescribeInstances call.
 func Instances(ctx context.Context, api *ec2.Client, in *ec2.DescribeInstancesInput) ([]ec2types.Instance, error) {
 	return All(ctx, ec2.NewDescribeInstancesPaginator(api, in), func(p *ec2.DescribeInstancesOutput) (all []ec2types.Instance) {
 		for _, r := range p.Reservations {
@@ -85,7 +86,7 @@ func Instances(ctx context.Context, api *ec2.Client, in *ec2.DescribeInstancesIn
 	})
 }
 
-// OwnSnapshots reads the snapshots of the account that meet the filters, 1000 with a call: the most that AWS gives.
+// OwnSnapshots returns the account's own EBS snapshots that match the filters. It requests 1000 per page, the maximum.
 func OwnSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, filters ...ec2types.Filter) ([]ec2types.Snapshot, error) {
 	pages := ec2.NewDescribeSnapshotsPaginator(api, &ec2.DescribeSnapshotsInput{OwnerIds: []string{"self"}, MaxResults: aws.Int32(1000), Filters: filters})
 	return All(ctx, pages, func(p *ec2.DescribeSnapshotsOutput) []ec2types.Snapshot { return p.Snapshots })

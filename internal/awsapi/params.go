@@ -9,12 +9,12 @@ import (
 	ec2types "github.com/aws/aws-sdk-go-v2/service/ec2/types"
 )
 
-// Filter narrows a question to EC2.
+// Filter returns a filter for EC2's Describe calls.
 func Filter(name string, values ...string) ec2types.Filter {
 	return ec2types.Filter{Name: &name, Values: values}
 }
 
-// TagOf is the value of one tag, or empty.
+// TagOf returns the value of the EC2 tag with the given key, or "" if there is none.
 func TagOf(tags []ec2types.Tag, key string) string {
 	for _, t := range tags {
 		if aws.ToString(t.Key) == key {
@@ -24,22 +24,21 @@ func TagOf(tags []ec2types.Tag, key string) string {
 	return ""
 }
 
-// TagList writes tags as a service has them, sorted: the same call is then the same
-// request.
-func TagList[T any](tags map[string]string, tag func(key, value *string) T) []T {
+// TagList converts a tag map to a service's tag type. The list is sorted by key, so equal tags give equal requests.
+func TagList[T any](tags map[string]string, newTag func(key, value *string) T) []T {
 	var list []T
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		list = append(list, tag(&key, aws.String(tags[key])))
+		list = append(list, newTag(&key, aws.String(tags[key])))
 	}
 	return list
 }
 
-// EC2Tags is [TagList] for EC2, and Tagged the part of a creating call of EC2's that sets them.
+// EC2Tags converts a tag map to EC2 tags, sorted by key.
 func EC2Tags(tags map[string]string) []ec2types.Tag {
 	return TagList(tags, func(key, value *string) ec2types.Tag { return ec2types.Tag{Key: key, Value: value} })
 }
 
-// Tagged is nil without tags.
+// Tagged returns the TagSpecifications that tag a resource in an EC2 create call, or nil if there are no tags.
 func Tagged(resource ec2types.ResourceType, tags map[string]string) []ec2types.TagSpecification {
 	if len(tags) == 0 {
 		return nil
@@ -47,7 +46,7 @@ func Tagged(resource ec2types.ResourceType, tags map[string]string) []ec2types.T
 	return []ec2types.TagSpecification{{ResourceType: resource, Tags: EC2Tags(tags)}}
 }
 
-// Present is nil for an empty string, which AWS would take for a value.
+// Present returns a pointer to s, or nil if s is empty. AWS would treat an empty string as a value.
 func Present(s string) *string {
 	if s == "" {
 		return nil
@@ -55,7 +54,7 @@ func Present(s string) *string {
 	return &s
 }
 
-// Positive is nil for zero, which stands for "AWS has no such setting here".
+// Positive returns n as an *int32, or nil if n is zero, which leaves the parameter unset.
 func Positive(n int) *int32 {
 	if n == 0 {
 		return nil
@@ -63,7 +62,8 @@ func Positive(n int) *int32 {
 	return aws.Int32(int32(n))
 }
 
-// TemplateOf is what a group makes instances from, with or without a policy of mixed instances; nil for no template.
+// TemplateOf returns the launch template of an Auto Scaling group, whether or not the group has a mixed instances policy. It
+// returns nil if the group has no launch template.
 func TemplateOf(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpecification {
 	if mixed := g.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
 		return mixed.LaunchTemplate.LaunchTemplateSpecification

@@ -36,8 +36,9 @@ func (noPermit) Redeem(_ context.Context, operation string) (time.Time, error) {
 	return time.Time{}, &NoPermitError{Operation: operation}
 }
 
-// authorize decides whether a mutating call may be sent. The time is zero for a call that is always harmless. Any other
-// call is sent once, and only until then: the SDK would retry a minute later, when the cluster may have changed.
+// authorize returns an error if a mutating call lacks a valid permit. Otherwise it returns the call's deadline, which is zero
+// for [Harmless] operations. Any other call is sent only once and only before the deadline, because the SDK could retry a
+// minute later, when the cluster may have changed.
 func (o Options) authorize(ctx context.Context, operation string, input any) (expires time.Time, err error) {
 	class := Classify(operation)
 	if class == Harmless {
@@ -83,16 +84,16 @@ func (e *ExpiredPermitError) reason() condition.Condition {
 // RetryableError tells the SDK not to try again.
 func (e *ExpiredPermitError) RetryableError() bool { return false }
 
-// onceError ends a call: it is not sent again.
-type onceError struct{ error }
+// noRetryError wraps an error so that the SDK does not retry the call.
+type noRetryError struct{ error }
 
-func (e onceError) Unwrap() error { return e.error }
+func (e noRetryError) Unwrap() error { return e.error }
 
 // RetryableError tells the SDK not to send the call again.
-func (e onceError) RetryableError() bool { return false }
+func (e noRetryError) RetryableError() bool { return false }
 
-// Postponed reports that nothing is wrong, but that the call did not get through. The caller must observe and decide
-// again before it tries again.
+// Postponed reports whether a call failed for a transient reason: an expired permit, a lost response or throttling. The caller
+// must observe and decide again before it retries.
 func Postponed(err error) bool {
 	_, expired := errors.AsType[*ExpiredPermitError](err)
 	return expired || LostAnswer(err) || Throttled(err)

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// maxSessions bounds the cached role sessions. Each commit that is applied has its own.
+	// maxSessions bounds the cached role sessions. Each applied commit has its own session.
 	maxSessions = 256
-	// One observation sends about 25 requests at once. The SDK keeps 10 idle connections for each host, and would open the others
-	// again every time.
+	// One observation sends about 25 requests at once. By default the SDK keeps only 10 idle connections per host, and would
+	// have to reconnect for the rest every time.
 	maxIdlePerHost, maxIdle = 32, 64
 )
 
-// A Pool has what the clients of a process share: connections, credentials and rate limiters. It is safe for concurrent use.
+// A Pool holds what all clients of a process share: connections, credentials and rate limiters. It is safe for concurrent use.
 type Pool struct {
 	limiters limiters
 	sessions *lru.Cache
@@ -31,12 +31,12 @@ type Pool struct {
 	configs map[string]aws.Config // by region
 }
 
-// NewPool limits requests to a share of AWS's rates, such as 0.5 for half. Zero means no limit.
+// NewPool returns a pool that limits requests to a share of AWS's rates, such as 0.5 for half. Zero means no limit.
 func NewPool(rateShare float64) *Pool {
 	return &Pool{limiters: limiters{share: rateShare}, sessions: lru.New(maxSessions), configs: map[string]aws.Config{}}
 }
 
-// loadConfig reads the SDK's environment and files once for each region.
+// loadConfig returns the SDK's configuration for a region. The environment and the config files are read once per region.
 func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +55,7 @@ func (p *Pool) loadConfig(ctx context.Context, o Options) (aws.Config, error) {
 		return cfg, fmt.Errorf("load AWS configuration: %w", err)
 	}
 	if buildable, is := cfg.HTTPClient.(*awshttp.BuildableClient); is {
-		cfg.HTTPClient = buildable.Freeze() // or each SDK client would copy it, and have its own connections
+		cfg.HTTPClient = buildable.Freeze() // otherwise each SDK client would copy it and open its own connections
 	}
 	p.configs[o.Region] = cfg
 	return cfg, nil
@@ -70,7 +70,8 @@ func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
 		return cached.(aws.CredentialsProvider)
 	}
 	credentials := aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
-		p.RoleSessionName, p.ExternalID = o.SessionName, Present(o.ExternalID)
+		p.RoleSessionName = o.SessionName
+		p.ExternalID = Present(o.ExternalID)
 	}))
 	p.sessions.Add(key, credentials)
 	return credentials

@@ -13,16 +13,18 @@ import (
 type family struct {
 	name         string
 	size, refill float64
-	// global families have one bucket for all regions.
+	// global means that all regions share one token bucket.
 	global bool
 }
 
-// familiesOf returns the buckets from which a request takes a token, the narrowest first. The figures are from "Request throttling"
-// in the guides of EC2 and Elastic Load Balancing, and from the quota pages of the other services. Auto Scaling and IAM publish
-// none, so theirs are assumptions. S3, SQS and STS allow hundreds of requests a second and are not limited: a lease must never wait.
+// familiesOf returns the token buckets from which a request takes a token, the most specific first.
+//
+// The figures are from "Request throttling" in the guides of EC2 and Elastic Load Balancing, and from the quota pages of the
+// other services. Auto Scaling and IAM publish none, so their figures are assumptions. S3, SQS and STS allow hundreds of
+// requests a second and are not limited, because a lease renewal must never wait.
 func familiesOf(service, operation string) []family {
 	switch service {
-	case "EC2": // it has a bucket for each operation
+	case "EC2": // EC2 has a token bucket for each operation
 		switch name := "ec2:" + operation; {
 		case operation == "RunInstances":
 			return []family{{name: name, size: 5, refill: 2}}
@@ -55,6 +57,7 @@ func familiesOf(service, operation string) []family {
 	return nil
 }
 
+// balancerFamilies is [familiesOf] for Elastic Load Balancing. version is "elb" or "elbv2".
 func balancerFamilies(version, operation string) []family {
 	account := family{name: version, size: 40, refill: 10}
 	switch {
@@ -70,7 +73,7 @@ func balancerFamilies(version, operation string) []family {
 // and Route 53.
 type Bucket struct{ Account, Region, Family string }
 
-// A RateLimit says what one limiter did to one request.
+// A RateLimit records how long one request waited for one rate limiter.
 type RateLimit struct {
 	Bucket
 	Waited time.Duration
@@ -78,12 +81,14 @@ type RateLimit struct {
 	PerSecond float64
 }
 
+// limiters holds the rate limiters of a process. share is the fraction of AWS's rates that it may use; zero disables them.
 type limiters struct {
 	share   float64
 	buckets sync.Map // of *limiter, by Bucket
 }
 
-func (l *limiters) find(o Options, service, operation string) (found []*limiter) {
+// forOperation returns the limiters that apply to an operation, and creates them on first use.
+func (l *limiters) forOperation(o Options, service, operation string) (found []*limiter) {
 	if l.share <= 0 {
 		return nil
 	}
@@ -96,24 +101,26 @@ func (l *limiters) find(o Options, service, operation string) (found []*limiter)
 		if f.global {
 			bucket.Region = "global"
 		}
-		known, exists := l.buckets.Load(bucket)
+		stored, exists := l.buckets.Load(bucket)
 		if !exists {
 			ceiling := rate.Limit(f.refill * l.share)
-			known, _ = l.buckets.LoadOrStore(bucket, &limiter{bucket: bucket, ceiling: ceiling, tokens: rate.NewLimiter(ceiling, max(1, int(f.size*l.share)))})
+			stored, _ = l.buckets.LoadOrStore(bucket, &limiter{bucket: bucket, ceiling: ceiling, tokens: rate.NewLimiter(ceiling, max(1, int(f.size*l.share)))})
 		}
-		found = append(found, known.(*limiter))
+		found = append(found, stored.(*limiter))
 	}
 	return found
 }
 
 const (
-	// When AWS throttles, others are using the quota too. The limit is halved, at most once in slowdownInterval because requests
-	// fail in bursts, and to no less than 1/maxSlowdown. It then takes up to recoveryTime to grow back.
+	// Throttling means that other clients of the account use the quota too, so the limit is halved. This happens at most once
+	// per slowdownInterval, because requests fail in bursts. The limit never drops below 1/maxSlowdown of its ceiling, and
+	// takes up to recoveryTime to grow back.
 	slowdownInterval = time.Second
 	maxSlowdown      = 8
 	recoveryTime     = time.Minute
 )
 
+// A limiter is a token bucket whose refill rate drops when AWS throttles, and then recovers up to ceiling.
 type limiter struct {
 	bucket  Bucket
 	ceiling rate.Limit
@@ -123,7 +130,8 @@ type limiter struct {
 	adjusted, slowedAt time.Time
 }
 
-// wait takes a token. An urgent request borrows one instead of waiting, which delays the requests after it.
+// wait takes a token and returns how long it waited. An urgent request borrows a token instead of waiting, which delays the
+// requests after it.
 func (l *limiter) wait(ctx context.Context, urgent bool) (time.Duration, error) {
 	reservation := l.tokens.Reserve()
 	delay := reservation.Delay()
@@ -139,8 +147,9 @@ func (l *limiter) wait(ctx context.Context, urgent bool) (time.Duration, error) 
 	}
 }
 
-// adapt returns the new limit, in requests per second.
-func (l *limiter) adapt(throttled bool) float64 {
+// adjustLimit halves the limit after a throttled request and raises it gradually after any other. It returns the new limit in
+// requests per second.
+func (l *limiter) adjustLimit(throttled bool) float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
@@ -164,9 +173,10 @@ type ticket struct {
 	limits   []RateLimit
 }
 
-// awaitTurn blocks until the limiters allow a request. A disruptive one never waits: its permit is valid for seconds.
-func (o Options) awaitTurn(ctx context.Context, service, operation string, urgent bool) (t ticket, err error) {
-	t.limiters = o.Pool.limiters.find(o, service, operation)
+// waitForRateLimits blocks until all limiters allow a request. Disruptive requests are urgent and never wait, because their
+// permits expire within seconds.
+func (o Options) waitForRateLimits(ctx context.Context, service, operation string, urgent bool) (t ticket, err error) {
+	t.limiters = o.Pool.limiters.forOperation(o, service, operation)
 	for _, l := range t.limiters {
 		waited, err := l.wait(ctx, urgent)
 		if err != nil {
@@ -177,10 +187,10 @@ func (o Options) awaitTurn(ctx context.Context, service, operation string, urgen
 	return t, nil
 }
 
-// finish adapts the limiters to the response.
+// finish adjusts each limiter to the response, and returns the request's waiting times and the new limits.
 func (t ticket) finish(throttled bool) []RateLimit {
 	for i, l := range t.limiters {
-		t.limits[i].PerSecond = l.adapt(throttled)
+		t.limits[i].PerSecond = l.adjustLimit(throttled)
 	}
 	return t.limits
 }

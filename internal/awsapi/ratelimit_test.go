@@ -102,7 +102,7 @@ func TestADisruptiveRequestDoesNotWaitForTheLimiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, began := Options{Region: "us-east-1", Pool: NewPool(0.5)}, time.Now()
 		for range 100 {
-			if _, err := o.awaitTurn(t.Context(), "EC2", "TerminateInstances", true); err != nil {
+			if _, err := o.waitForRateLimits(t.Context(), "EC2", "TerminateInstances", true); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -23,12 +23,13 @@ func WithRecorder(ctx context.Context, record func(Read)) context.Context {
 	return context.WithValue(ctx, recorderKey{}, record)
 }
 
-// recordReads comes before the cache, so that it sees every response that a caller gets.
+// recordReads adds the middleware that calls the context's recorder after each read. It wraps the cache middleware, so it also
+// sees cached responses.
 func recordReads(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/record", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleInitialize(ctx, in)
 		record, _ := ctx.Value(recorderKey{}).(func(Read))
-		if record != nil && !Mutating(awsmiddleware.GetOperationName(ctx)) && slices.Contains(configuredServices, awsmiddleware.GetServiceID(ctx)) {
+		if record != nil && !Mutating(awsmiddleware.GetOperationName(ctx)) && slices.Contains(configurationServices, awsmiddleware.GetServiceID(ctx)) {
 			record(Read{Region: awsmiddleware.GetRegion(ctx), Input: in.Parameters, Output: out.Result, Err: err})
 		}
 		return out, metadata, err

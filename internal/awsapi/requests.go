@@ -11,27 +11,27 @@ import (
 	"github.com/aws/smithy-go/middleware"
 )
 
-// maxRequests bounds what one [Requests] keeps; more are only counted.
+// maxRequests is how many requests a [Requests] keeps. Further requests are only counted.
 const maxRequests = 16
 
-// A Request is one request that could change something, as CloudTrail knows it.
+// A Request identifies one mutating request, so that it can be found in CloudTrail.
 type Request struct {
 	Operation string
-	// ID is AWS's; empty if no answer arrived.
+	// ID is AWS's request ID. It is empty if no response arrived.
 	ID string
-	// Failed reports that AWS refused it, or that no answer came.
+	// Failed is set if AWS rejected the request or no response arrived.
 	Failed bool
 }
 
-// Requests collects the mutating requests sent under one context, retries included. The zero
-// value is ready, and may be used from many goroutines at once.
+// Requests collects the mutating requests sent with one context, retries included. The zero value is ready to use. It is safe
+// for concurrent use.
 type Requests struct {
 	mu    sync.Mutex
 	first []Request
 	count int
 }
 
-// All are the first 16 requests, in the order of their answers, and how many there were.
+// All returns the first 16 requests in the order of their responses, and the total number of requests.
 func (r *Requests) All() (first []Request, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,20 +49,20 @@ func (r *Requests) add(request Request) {
 
 type requestsKey struct{}
 
-// Collect is a context whose mutating requests are told to r.
+// Collect returns a context whose mutating requests are recorded in r.
 func Collect(ctx context.Context, r *Requests) context.Context {
 	return context.WithValue(ctx, requestsKey{}, r)
 }
 
-// collect reports the request to the caller that asked for it.
-func collect(ctx context.Context, operation string, metadata middleware.Metadata, err error) {
-	r, asked := ctx.Value(requestsKey{}).(*Requests)
-	if !asked || !Mutating(operation) {
+// recordRequest adds a mutating request to the context's [Requests], if it has one.
+func recordRequest(ctx context.Context, operation string, metadata middleware.Metadata, err error) {
+	r, collecting := ctx.Value(requestsKey{}).(*Requests)
+	if !collecting || !Mutating(operation) {
 		return
 	}
 	id, _ := awsmiddleware.GetRequestIDMetadata(metadata)
-	if answer, ok := errors.AsType[*awshttp.ResponseError](err); ok && id == "" {
-		id = answer.ServiceRequestID()
+	if responseErr, ok := errors.AsType[*awshttp.ResponseError](err); ok && id == "" {
+		id = responseErr.ServiceRequestID()
 	}
 	r.add(Request{Operation: operation, ID: id, Failed: err != nil})
 }

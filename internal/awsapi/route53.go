@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// DNSOrder is what Route 53 sorts names by: their labels from the right, each followed
-// by a dot.
+// DNSOrder returns the key by which Route 53 sorts a DNS name: its labels in reverse order, each followed by a dot.
 func DNSOrder(name string) string {
 	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
 	slices.Reverse(labels)

@@ -17,22 +17,21 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// Mutating reports whether an operation can change anything: whatever does not say
-// in its name that it only reads.
+// Mutating reports whether an operation can change anything. Every operation counts as mutating unless its name starts with a
+// known read-only verb.
 func Mutating(operation string) bool {
-	return !beginsWith(operation, "Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix)
+	return !hasAnyPrefix(operation, "Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix)
 }
 
-func beginsWith(operation string, verbs ...string) bool {
-	return slices.ContainsFunc(verbs, func(verb string) bool { return strings.HasPrefix(operation, verb) })
+func hasAnyPrefix(operation string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(operation, prefix) })
 }
 
-// dryRunPrefix stands before the operations of dry runs where calls are counted.
+// dryRunPrefix is prepended to the operation name of a dry run, so that it is counted separately and is not mutating.
 const dryRunPrefix = "DryRun "
 
-// isDryRun reports whether EC2 is only asked what it would say: it checks the
-// permission and changes nothing. The inputs have no common type, but all have the
-// field of that name.
+// isDryRun reports whether an EC2 input has DryRun set. EC2 then only checks permissions and changes nothing. It uses
+// reflection because the inputs have no common type.
 func isDryRun(input any) bool {
 	v := reflect.ValueOf(input)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
@@ -46,35 +45,35 @@ func isDryRun(input any) bool {
 	return ok && dry != nil && *dry
 }
 
-// tokened are the creating calls that take a client token: sent twice, they make one
-// resource.
-var tokened = map[string]bool{
+// takesClientToken lists the create calls that take an idempotency token. Sent twice, they still create one resource.
+var takesClientToken = map[string]bool{
 	"CreateNatGateway": true, "CreateVolume": true, "CreateRouteTable": true,
 	"CreateLaunchTemplate": true, "CreateLaunchTemplateVersion": true,
 }
 
-// onceOnly reports whether sending the call again could make a second resource, or disrupt a second time.
-func onceOnly(operation string) bool {
-	return Classify(operation) != Harmless || makes(operation) && !tokened[operation]
+// isUnsafeToRetry reports whether sending the call again could create a second resource, or disrupt a second time.
+func isUnsafeToRetry(operation string) bool {
+	return Classify(operation) != Harmless || createsResource(operation) && !takesClientToken[operation]
 }
 
-// makes reports whether the call makes something, whose id is in the answer.
-func makes(operation string) bool {
-	return beginsWith(operation, "Create", "Allocate", "Import", "Run")
+// createsResource reports whether the operation creates a resource, whose ID is in the response.
+func createsResource(operation string) bool {
+	return hasAnyPrefix(operation, "Create", "Allocate", "Import", "Run")
 }
 
-// errReadOnly is what a client without a guard says to every mutating call.
+// errReadOnly is returned for every mutating call of a client that has no [Guard].
 var errReadOnly = errors.New("these AWS clients are read-only")
 
-// watch puts the guard and the permit check in front of each mutating call and, inside the retry loop,
-// the counter and the rule for lost answers.
-func (o Options) watch(stack *middleware.Stack) error {
+// guardAndCountCalls adds two middlewares. The first checks the lease and the permit once per mutating call. The second runs
+// inside the SDK's retry loop and sends each attempt through [Options.sendAttempt].
+func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 	var operation string // each call has a stack of its own
 	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
-		if operation = awsmiddleware.GetOperationName(ctx); isDryRun(in.Parameters) {
+		operation = awsmiddleware.GetOperationName(ctx)
+		if isDryRun(in.Parameters) {
 			operation = dryRunPrefix + operation
 		} else if Mutating(operation) {
-			permitted, cancel, err := o.permit(ctx, operation, in.Parameters)
+			permitted, cancel, err := o.checkLeaseAndPermit(ctx, operation, in.Parameters)
 			if err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
 			}
@@ -84,7 +83,7 @@ func (o Options) watch(stack *middleware.Stack) error {
 		return next.HandleInitialize(ctx, in)
 	})
 	attempt := middleware.FinalizeMiddlewareFunc("quorate/attempt", func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (middleware.FinalizeOutput, middleware.Metadata, error) {
-		return o.send(ctx, operation, in, next)
+		return o.sendAttempt(ctx, operation, in, next)
 	})
 	return errors.Join(
 		stack.Initialize.Add(guard, middleware.After),
@@ -92,45 +91,48 @@ func (o Options) watch(stack *middleware.Stack) error {
 	)
 }
 
-// send makes one attempt of a call.
-func (o Options) send(ctx context.Context, operation string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
-	answer := Answer{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
+// sendAttempt sends one attempt of a call. It waits for the rate limiters, enforces the deadlines of the permit and the lease,
+// and records the request. If a retry would be unsafe, it returns an error that the SDK does not retry.
+func (o Options) sendAttempt(ctx context.Context, operation string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
+	result := Answer{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
-	if needsPermit && overdue(ctx) {
+	if needsPermit && isPastDeadline(ctx) {
 		return out, metadata, &ExpiredPermitError{operation}
 	}
-	turn, err := o.awaitTurn(ctx, answer.Service, answer.Operation, needsPermit)
-	if err == nil && Mutating(operation) && slices.ContainsFunc(turn.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
-		err = o.allow(ctx, operation) // the lease may be lost by now, and it notes the time of the call
+	rateTicket, err := o.waitForRateLimits(ctx, result.Service, result.Operation, needsPermit)
+	if err == nil && Mutating(operation) && slices.ContainsFunc(rateTicket.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
+		err = o.checkGuard(ctx, operation) // the lease may have been lost during the wait; the guard also records the call's time
 	}
 	if err != nil {
-		return out, metadata, onceError{err}
+		return out, metadata, noRetryError{err}
 	}
-	ctx, cancel, err := o.inTime(ctx, operation)
+	ctx, cancel, err := o.withLeaseDeadline(ctx, operation)
 	if err != nil {
 		return out, metadata, err
 	}
 	defer cancel()
 	o.Calls.add(operation)
 	out, metadata, err = next.HandleFinalize(ctx, in)
-	hear(metadata)
-	collect(ctx, operation, metadata, err)
-	answer.Throttled = err != nil && Throttled(err)
-	if answer.Limits = turn.finish(answer.Throttled); o.OnAnswer != nil {
-		o.OnAnswer(answer)
+	updateClockSkew(metadata)
+	recordRequest(ctx, operation, metadata, err)
+	result.Throttled = err != nil && Throttled(err)
+	result.Limits = rateTicket.finish(result.Throttled)
+	if o.OnAnswer != nil {
+		o.OnAnswer(result)
 	}
 	switch {
-	case err != nil && (onceOnly(operation) && unanswered(err) || errors.Is(context.Cause(ctx), errLate)):
+	case err == nil:
+	case isUnsafeToRetry(operation) && isOutcomeUnknown(err), errors.Is(context.Cause(ctx), errLeaseExpired):
 		err = &LostAnswerError{Operation: operation, Err: err}
-	case err != nil && needsPermit:
-		err = onceError{err}
+	case needsPermit:
+		err = noRetryError{err}
 	}
 	return out, metadata, err
 }
 
-// permit checks the lease and the permit of a mutating call. The context that it returns ends with the permit.
-func (o Options) permit(ctx context.Context, operation string, parameters any) (context.Context, context.CancelFunc, error) {
-	if err := o.allow(ctx, operation); err != nil {
+// checkLeaseAndPermit checks the lease and the permit of a mutating call. The returned context expires with the permit.
+func (o Options) checkLeaseAndPermit(ctx context.Context, operation string, parameters any) (context.Context, context.CancelFunc, error) {
+	if err := o.checkGuard(ctx, operation); err != nil {
 		return ctx, nil, err
 	}
 	expires, err := o.authorize(ctx, operation, parameters)
@@ -141,43 +143,44 @@ func (o Options) permit(ctx context.Context, operation string, parameters any) (
 	return ctx, cancel, nil
 }
 
-// errLate is why a mutating call ends with the right to make it.
-var errLate = errors.New("the lease under which it was sent ends")
+// errLeaseExpired is the cause of cancellation for a mutating request that outlasts the lease.
+var errLeaseExpired = errors.New("the lease under which it was sent ends")
 
-// inTime gives a mutating request no more time than there is a right to make it.
-func (o Options) inTime(ctx context.Context, operation string) (context.Context, context.CancelFunc, error) {
+// withLeaseDeadline returns a context that ends when the lease does ([Options.Until]), or an error if the lease has expired
+// already. Reads get no deadline.
+func (o Options) withLeaseDeadline(ctx context.Context, operation string) (context.Context, context.CancelFunc, error) {
 	if o.Until == nil || !Mutating(operation) {
 		return ctx, func() {}, nil
 	}
 	until := o.Until()
 	if !time.Now().Before(until) {
-		return nil, nil, onceError{errors.New(operation + " was not sent: the lease could not be renewed in time")}
+		return nil, nil, noRetryError{errors.New(operation + " was not sent: the lease could not be renewed in time")}
 	}
-	ctx, cancel := context.WithDeadlineCause(ctx, until, errLate)
+	ctx, cancel := context.WithDeadlineCause(ctx, until, errLeaseExpired)
 	return ctx, cancel, nil
 }
 
-// An Answer is how one request ended, a retry being a request of its own.
+// An Answer describes the outcome of one request. Each retry is a separate request.
 type Answer struct {
-	// Service is the SDK's name of it: "EC2", "Auto Scaling", "Elastic Load Balancing v2".
+	// Service is the SDK's service ID, such as "EC2", "Auto Scaling" or "Elastic Load Balancing v2".
 	Service   string
-	Operation string // also of a dry run
-	// Throttled says that AWS refused the request because there were too many.
+	Operation string // without a prefix for dry runs
+	// Throttled is set if AWS rejected the request because of its rate limits.
 	Throttled bool
-	// Limits are the rate limiters that it went through.
+	// Limits has an entry for each rate limiter that applied to the request.
 	Limits []RateLimit
 }
 
-func (o Options) allow(ctx context.Context, operation string) error {
+// checkGuard returns an error if the [Guard] rejects a mutating call, or if there is no guard.
+func (o Options) checkGuard(ctx context.Context, operation string) error {
 	if o.Guard == nil {
 		return errReadOnly
 	}
 	return o.Guard(ctx, operation)
 }
 
-// unanswered reports whether AWS may have carried the call out although no proper
-// answer arrived: no answer at all, or a server fault.
-func unanswered(err error) bool {
+// isOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.
+func isOutcomeUnknown(err error) bool {
 	if Throttled(err) {
 		return false
 	}
@@ -185,8 +188,8 @@ func unanswered(err error) bool {
 	return !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()]
 }
 
-// LostAnswerError says that a call may have worked or not. It is not sent
-// again: the next reconcile checks whether the resource is there.
+// LostAnswerError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes
+// whether the resource exists.
 type LostAnswerError struct {
 	Operation string
 	Err       error
@@ -203,8 +206,7 @@ func (e *LostAnswerError) Unwrap() error { return e.Err }
 // RetryableError tells the SDK not to send the call again.
 func (e *LostAnswerError) RetryableError() bool { return false }
 
-// Calls counts the requests sent, retries included, by operation. It may be used
-// from many goroutines at once.
+// Calls counts the requests sent, retries included, by operation. It is safe for concurrent use.
 type Calls struct {
 	mu    sync.Mutex
 	count map[string]int
@@ -222,14 +224,14 @@ func (c *Calls) add(operation string) {
 	c.count[operation]++
 }
 
-// ByOperation is a copy of the counts.
+// ByOperation returns a copy of the counts.
 func (c *Calls) ByOperation() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return maps.Clone(c.count)
 }
 
-// Total is the number of all requests.
+// Total returns the number of requests for all operations.
 func (c *Calls) Total() int {
 	total := 0
 	for n := range maps.Values(c.ByOperation()) {

@@ -1,7 +1,7 @@
-// Package batch answers one question: is a write made at once, or together with others?
+// Package batch decides whether a write is made immediately or batched with others.
 //
-// While few clusters have something to say, each write is made before its caller goes on. While many have, a [Window] collects
-// their writes, so that the number of Git commits follows time and not the size of the fleet.
+// While few clusters are writing, each caller makes its write synchronously. While many are, a [Window] collects their writes,
+// so that the number of Git commits grows with time and not with the size of the fleet.
 package batch
 
 import (
@@ -18,12 +18,13 @@ const (
 	collectTime = 2 * time.Second
 )
 
-// A Window decides for all writers that share it. It is safe for concurrent use. The nil Window collects nothing.
+// A Window makes the batching decision for all writers that share it. It is safe for concurrent use. A nil Window never
+// batches.
 type Window struct {
 	due chan struct{}
 
 	mu sync.Mutex
-	// recent has the last write of the latest keys, oldest first.
+	// recent has the last write of each recently active key, oldest first.
 	recent     []write
 	collecting bool
 }
@@ -33,10 +34,11 @@ type write struct {
 	at  time.Time
 }
 
-// NewWindow makes a window. Its owner must flush all writers whenever [Window.Due] says so, and when it stops.
+// NewWindow returns a Window. Its owner must flush all writers whenever [Window.Due] receives, and on shutdown.
 func NewWindow() *Window { return &Window{due: make(chan struct{}, 1)} }
 
-// Collect reports whether a write that the caller has queued is left to the next batch. Otherwise the caller makes it now.
+// Collect records a write that the caller has queued for key, and reports whether it is deferred to the next batch. If not, the
+// caller must make the write now.
 func (w *Window) Collect(key string) bool {
 	if w == nil {
 		return false
@@ -53,22 +55,23 @@ func (w *Window) Collect(key string) bool {
 	return w.collecting
 }
 
+// endBatch stops collecting and signals that a flush is due.
 func (w *Window) endBatch() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.collecting = false
 	select {
 	case w.due <- struct{}{}:
-	default: // the flush that is due takes these writes, too
+	default: // a flush is already pending, and will include these writes
 	}
 }
 
-// IsBusy reports that the latest writes were collected, so that some may still wait.
+// IsBusy reports whether the latest writes were batched, so that some may not be flushed yet.
 func (w *Window) IsBusy() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.collecting || len(w.recent) > maxDirectKeys
 }
 
-// Due receives when a batch is complete.
+// Due returns a channel that receives when a batch is ready to be flushed.
 func (w *Window) Due() <-chan struct{} { return w.due }

@@ -1,6 +1,6 @@
-// Package cli answers: what do the command lines of quorate and quorate-sim have in common?
+// Package cli has the command-line code that quorate and quorate-sim share.
 //
-// [Main] runs a program until it ends or is interrupted, and [Setup] gives it the global flags and their checks.
+// [Main] runs a program and handles signals. [Setup] adds the global flags and their validation.
 package cli
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Setup adds --color and --log-level to a root command, and the checks that all flags share to every command below it.
-// Call it after the last command was added.
+// Setup adds --color and --log-level to a root command, and the common flag checks to it and all its subcommands. Call it
+// after the last subcommand was added.
 func Setup(root *cobra.Command) {
 	root.SilenceUsage = true
 	root.SilenceErrors = true
@@ -27,18 +27,19 @@ func Setup(root *cobra.Command) {
 	addCommonChecks(root)
 }
 
-// AddCheck adds a check of the command line. All checks run before the command, and their errors are reported together.
+// AddCheck adds a function that validates the command line. All checks run before the command, and their errors are reported
+// together.
 func AddCheck(c *cobra.Command, check func() error) {
-	earlier := c.PreRunE
+	previous := c.PreRunE
 	c.PreRunE = func(c *cobra.Command, args []string) error {
-		if earlier == nil {
+		if previous == nil {
 			return check()
 		}
-		return errors.Join(earlier(c, args), check())
+		return errors.Join(previous(c, args), check())
 	}
 }
 
-// AddOutputFlag adds --output. The first choice is the default.
+// AddOutputFlag adds --output, which accepts one of choices. The first choice is the default.
 func AddOutputFlag(c *cobra.Command, value *string, choices ...string) {
 	c.Flags().StringVarP(value, "output", "o", choices[0], "how to print: "+strings.Join(choices, ", "))
 	complete := cobra.FixedCompletions(choices, cobra.ShellCompDirectiveNoFileComp)
@@ -51,7 +52,7 @@ func AddOutputFlag(c *cobra.Command, value *string, choices ...string) {
 	})
 }
 
-// NewLogger logs at --log-level to standard error, so that the output of a command stays clean.
+// NewLogger returns a logger with the level of --log-level. It writes to standard error, to keep the log out of the command's output.
 func NewLogger(c *cobra.Command) (*slog.Logger, error) {
 	text := c.Flag("log-level").Value.String()
 	var level slog.Level
@@ -61,32 +62,38 @@ func NewLogger(c *cobra.Command) (*slog.Logger, error) {
 	return slog.New(slog.NewTextHandler(c.ErrOrStderr(), &slog.HandlerOptions{Level: level})), nil
 }
 
+// addCommonChecks validates --color, --log-level and all numeric flags, for c and its subcommands.
 func addCommonChecks(c *cobra.Command) {
-	if c.HasParent() && !c.Runnable() { // below the root, cobra answers an unknown command with help and success
-		c.Args, c.RunE = cobra.NoArgs, func(c *cobra.Command, _ []string) error { return c.Help() }
+	// For an unknown subcommand below the root, cobra prints the help and exits 0. Make that an error.
+	if c.HasParent() && !c.Runnable() {
+		c.Args = cobra.NoArgs
+		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	}
 	AddCheck(c, func() error {
 		var errs error
 		if when := c.Flag("color").Value.String(); !slices.Contains([]string{"auto", "always", "never"}, when) {
 			errs = fmt.Errorf("--color %q: use auto, always or never", when)
 		}
-		_, badLevel := NewLogger(c)
-		errs = errors.Join(errs, badLevel)
+		_, levelErr := NewLogger(c)
+		errs = errors.Join(errs, levelErr)
 		c.Flags().Visit(func(f *pflag.Flag) { errs = errors.Join(errs, checkMinimum(f)) })
 		return errs
 	})
-	for _, below := range c.Commands() {
-		addCommonChecks(below)
+	for _, subcommand := range c.Commands() {
+		addCommonChecks(subcommand)
 	}
 }
 
-// checkMinimum rejects negative durations and numbers, and zero where the default is positive and the usage gives it no meaning.
+// checkMinimum rejects a negative duration or number. It also rejects zero if the default is positive, unless the flag's usage
+// text explains zero, as in "…; 0 for no limit".
 func checkMinimum(f *pflag.Flag) error {
 	allowsZero := strings.Contains(f.Usage, "; 0 ")
-	switch given := parseAmount(f, f.Value.String()); {
-	case given < 0 && (parseAmount(f, f.DefValue) == 0 || allowsZero):
+	value := parseAmount(f, f.Value.String())
+	defaultValue := parseAmount(f, f.DefValue)
+	switch {
+	case value < 0 && (defaultValue == 0 || allowsZero):
 		return fmt.Errorf("--%s %s: it cannot be less than 0", f.Name, f.Value)
-	case given <= 0 && parseAmount(f, f.DefValue) > 0 && !allowsZero:
+	case value <= 0 && defaultValue > 0 && !allowsZero:
 		return fmt.Errorf("--%s %s: it must be more than 0", f.Name, f.Value)
 	}
 	return nil
@@ -96,7 +103,7 @@ func checkMinimum(f *pflag.Flag) error {
 func parseAmount(f *pflag.Flag, text string) float64 {
 	switch f.Value.Type() {
 	case "duration":
-		d, _ := time.ParseDuration(text) // the flag has parsed it
+		d, _ := time.ParseDuration(text) // pflag has validated the text
 		return float64(d)
 	case "int", "float64":
 		n, _ := strconv.ParseFloat(text, 64)

@@ -10,7 +10,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// Shells report a program that a signal ended as 128 plus the signal's number.
+// Exit codes after a signal. As in shells, they are 128 plus the signal's number.
 const (
 	ExitInterrupted = 130 // SIGINT
 	ExitTerminated  = 143 // SIGTERM
@@ -19,7 +19,7 @@ const (
 // Main calls run with a context that the first SIGINT or SIGTERM cancels, and returns the exit code. A second signal
 // ends the process at once. If run returns [ExitInterrupted] after a SIGTERM, the code is [ExitTerminated].
 func Main(run func(ctx context.Context, args []string) int) int {
-	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go logs the errors that it returns, too
+	klog.SetSlogLogger(slog.New(slog.DiscardHandler)) // client-go would log errors that it also returns
 	terminated := make(chan os.Signal, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -1,8 +1,8 @@
-// Package confirm answers: has a person agreed to this action, in this situation?
+// Package confirm implements confirmation IDs, by which a user agrees to one action in one specific situation.
 //
-// An ID is a hash of the cluster, the action and the facts of the situation. Quorate prints it, and a person gives it back in
-// quorate.dev/confirm or --confirm. Once a fact has changed or is no longer known, the ID matches nothing. It is not a secret, and
-// replaces no approval. Start with [Scope.Request]. ADR 51 has the design.
+// An ID is a hash of the cluster, the action and the facts of the situation. Quorate prints it, and a user supplies it in
+// quorate.dev/confirm or --confirm. Once a fact has changed or is no longer known, the ID matches nothing. An ID is not a
+// secret, and does not replace an approval. Start with [Scope.Request]. ADR 51 has the design.
 package confirm
 
 import (
@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Annotation holds a list of IDs.
+// Annotation is the manifest annotation in which users list confirmation IDs, separated by commas.
 const Annotation = "quorate.dev/confirm"
 
 // An Action is what needs a confirmation. It is the first word of an ID, so YAML never reads an ID as a number.
@@ -34,9 +34,9 @@ const (
 	Overwrite     Action = "overwrite" // restore etcd although it has quorum
 )
 
-// A Scope is one cluster, with the IDs that were given for it.
+// A Scope is one cluster, with the confirmation IDs that the user has supplied for it.
 type Scope struct {
-	// Cluster is unique among all clusters: it has the name, the region and the state store.
+	// Cluster identifies the cluster uniquely, by its name, region and state store.
 	Cluster string
 	Given   []string
 }
@@ -48,26 +48,27 @@ type Request struct {
 	// Effect says what the ID allows. It completes the sentence "To …".
 	Effect    string `json:"effect"`
 	Confirmed bool   `json:"confirmed"`
-	// Value is what to write in the annotation: the ID, followed by the given ones that the plan still needs.
+	// Value is what the user should write in the annotation: the ID, followed by the supplied IDs that the plan still needs.
 	Value string `json:"-"`
 }
 
-// Line is the annotation as a line of YAML.
+// Line returns the annotation that confirms the request, as a line of YAML.
 func (r Request) Line() string { return Annotation + ": " + r.Value }
 
-// Request returns the request for a situation that has a beginning of its own, which must be among the facts. Facts are
-// formatted with %v, so give times as Unix seconds. For any other situation, use [Ledger.RequestOnce].
+// Request returns the request for a situation that has a unique start, such as a timestamp. The start must be among the facts,
+// so that the ID does not match a later recurrence. Facts are formatted with %v, so give times as Unix seconds. For a situation
+// without a unique start, use [Ledger.RequestOnce].
 func (s Scope) Request(action Action, effect string, facts ...any) Request {
-	return s.request(action, effect, s.id(action, facts))
+	return s.newRequest(action, effect, s.computeID(action, facts))
 }
 
-// RequestAt is [Scope.Request] with an ID that carries a time, in whole seconds.
+// RequestAt is like [Scope.Request], but encodes a time in the ID, in whole seconds.
 func (s Scope) RequestAt(at time.Time, action Action, effect string, facts ...any) Request {
 	stamp := strconv.FormatInt(at.Unix(), 36)
-	return s.request(action, effect, s.id(action, append(facts, stamp))+"-"+stamp)
+	return s.newRequest(action, effect, s.computeID(action, append(facts, stamp))+"-"+stamp)
 }
 
-// TimeOf returns the time that an ID of [Scope.RequestAt] carries. found is false for any other text.
+// TimeOf returns the time encoded in an ID from [Scope.RequestAt]. found is false for any other text.
 func TimeOf(id string) (at time.Time, found bool) {
 	words := strings.Split(id, "-")
 	if len(words) != 3 {
@@ -77,11 +78,12 @@ func TimeOf(id string) (at time.Time, found bool) {
 	return time.Unix(seconds, 0).UTC(), err == nil
 }
 
-func (s Scope) request(action Action, effect, id string) Request {
+func (s Scope) newRequest(action Action, effect, id string) Request {
 	return Request{Action: action, ID: id, Value: id, Effect: effect, Confirmed: slices.Contains(s.Given, id)}
 }
 
-func (s Scope) id(action Action, facts []any) string {
+// computeID returns "ACTION-HASH", where the hash covers the cluster, the action and the facts.
+func (s Scope) computeID(action Action, facts []any) string {
 	sum := sha256.New()
 	fmt.Fprintf(sum, "%q %q", s.Cluster, action)
 	for _, fact := range facts {

@@ -5,26 +5,29 @@ import (
 	"time"
 )
 
-// A Record is what is remembered of a cluster's confirmations. Losing it only means that new ones are needed.
+// A Record is the stored state of a cluster's confirmations. If it is lost, users only have to confirm again.
 type Record struct {
-	// Serial changes whenever other manifests are accepted, or an ID is used. As in Terraform, that makes earlier IDs stale.
+	// Serial changes whenever changed manifests are accepted or an ID is used. As in Terraform, that makes earlier IDs stale.
 	Serial int64 `json:"serial,omitempty"`
-	// InProgress has a hash of each item that was confirmed, and that the last accepted plan still had.
+	// InProgress has a hash of each confirmed item that was still in the last accepted plan.
 	InProgress []string `json:"inProgress,omitempty"`
 }
 
-// A Ledger collects the requests of one plan. A nil ledger has none. It is not safe for concurrent use.
+// A Ledger collects the confirmation requests of one plan. A nil Ledger has no requests. It is not safe for concurrent use.
 type Ledger struct {
 	Scope
-	earlier    Record
+	previous   Record
 	requests   []Request
 	inProgress []string
 }
 
-// NewLedger starts a plan with the record of the last one that was accepted.
-func NewLedger(scope Scope, earlier Record) *Ledger { return &Ledger{Scope: scope, earlier: earlier} }
+// NewLedger returns an empty ledger for a new plan. previous is the record of the last accepted plan.
+func NewLedger(scope Scope, previous Record) *Ledger {
+	return &Ledger{Scope: scope, previous: previous}
+}
 
-// Add lists a request, and returns it with its full value.
+// Add adds a request, and returns it with the IDs of the earlier confirmed requests appended to its Value. If the ledger
+// already has the ID, Add returns the existing request.
 func (l *Ledger) Add(r Request) Request {
 	r.Value = r.ID
 	for _, other := range l.requests {
@@ -39,39 +42,40 @@ func (l *Ledger) Add(r Request) Request {
 	return r
 }
 
-// RequestOnce adds the request for a situation that could come about again with the same items. Its ID covers the serial, so it is
-// used up when the plan is accepted. From then on, each item stays confirmed for as long as the plans have it.
+// RequestOnce adds the request for a situation that could recur with the same items. The ID covers the serial, so it becomes
+// stale when the plan is accepted. From then on, each item stays confirmed for as long as it remains in the plans.
 func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Request {
-	var all, open []string
+	var hashes, unconfirmed []string
 	for _, item := range slices.Sorted(slices.Values(items)) {
-		hash := l.id(action, []any{item})
-		all = append(all, hash)
-		if !slices.Contains(l.earlier.InProgress, hash) {
-			open = append(open, hash)
+		hash := l.computeID(action, []any{item})
+		hashes = append(hashes, hash)
+		if !slices.Contains(l.previous.InProgress, hash) {
+			unconfirmed = append(unconfirmed, hash)
 		}
 	}
 	request := Request{Action: action, Effect: effect, Confirmed: true}
-	if len(open) > 0 {
-		request = l.Add(l.Request(action, effect, l.earlier.Serial, open))
+	if len(unconfirmed) > 0 {
+		request = l.Add(l.Request(action, effect, l.previous.Serial, unconfirmed))
 	}
 	if request.Confirmed {
-		l.inProgress = append(l.inProgress, all...)
+		l.inProgress = append(l.inProgress, hashes...)
 	}
 	return request
 }
 
-// Record returns what to store when the plan is accepted. newManifests says that the last accepted plan had other ones.
+// Record returns the record to store when the plan is accepted. newManifests means that the manifests have changed since the
+// last accepted plan.
 func (l *Ledger) Record(now time.Time, newManifests bool) Record {
-	next := Record{Serial: l.earlier.Serial, InProgress: slices.Compact(slices.Sorted(slices.Values(l.inProgress)))}
-	usesID := slices.ContainsFunc(next.InProgress, func(hash string) bool { return !slices.Contains(l.earlier.InProgress, hash) })
+	next := Record{Serial: l.previous.Serial, InProgress: slices.Compact(slices.Sorted(slices.Values(l.inProgress)))}
+	usesID := slices.ContainsFunc(next.InProgress, func(hash string) bool { return !slices.Contains(l.previous.InProgress, hash) })
 	if newManifests || usesID {
-		// A counter would start again when the record is lost, and revive old IDs.
+		// Use the time: a plain counter would restart when the record is lost, and make old IDs valid again.
 		next.Serial = max(now.Unix(), next.Serial+1)
 	}
 	return next
 }
 
-// Requests lists the confirmed and the unconfirmed ones, in the order in which they were added.
+// Requests returns all requests, confirmed or not, in the order in which they were added.
 func (l *Ledger) Requests() []Request {
 	if l == nil {
 		return nil
@@ -89,7 +93,7 @@ func (l *Ledger) Find(action Action) (r Request, found bool) {
 	return Request{}, false
 }
 
-// Unused lists the given IDs that match no request.
+// Unused returns the supplied IDs that match no request.
 func (l *Ledger) Unused() []string {
 	if l == nil {
 		return nil

@@ -1,5 +1,7 @@
-// Package durable answers one question: how is a file kept although the process is killed, or the power fails? Start
-// with [WriteFile]. lock.go keeps two processes apart, and cache.go writes what may be lost.
+// Package durable writes files so that they survive a killed process or a power failure.
+//
+// Start with [WriteFile]. lock.go has a lock between processes. cache.go, results.go and sealed.go cache data that can be
+// rebuilt.
 package durable
 
 import (
@@ -11,13 +13,12 @@ import (
 	"path/filepath"
 )
 
-// Unfinished ends the name of a file that is being written. One that a crash left is overwritten by the next
-// write of the same file, and should not be read.
+// Unfinished is the suffix of a file that is being written. Such a file must not be read. If a crash leaves one behind, the
+// next write of the same file overwrites it.
 const Unfinished = ".new"
 
-// WriteFile leaves either the old content or the data, whole, whenever the process or the power fails, and
-// the data once it has returned. Only the owner may read it. The folder must be there, and no other writer may
-// write the same file at the same time.
+// WriteFile atomically replaces a file and syncs it to disk. After a crash the file has either its old content or all of data.
+// The file's mode is 0600. Its directory must exist, and the same file must not be written concurrently.
 func WriteFile(file string, data []byte) error {
 	if err := writeSynced(file+Unfinished, data); err != nil {
 		return err
@@ -25,10 +26,10 @@ func WriteFile(file string, data []byte) error {
 	if err := os.Rename(file+Unfinished, file); err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(file))
+	return syncDir(filepath.Dir(file))
 }
 
-// Remove takes a file away, and is content if there is none.
+// Remove deletes a file. A missing file is not an error.
 func Remove(file string) error {
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -36,7 +37,7 @@ func Remove(file string) error {
 	return nil
 }
 
-// WriteJSON writes a value like WriteFile, in lines that a person can read, and makes the folder if it must.
+// WriteJSON writes a value as indented JSON with [WriteFile], and creates the directory if needed.
 func WriteJSON(file string, value any) error {
 	data, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
@@ -48,7 +49,7 @@ func WriteJSON(file string, value any) error {
 	return WriteFile(file, append(data, '\n'))
 }
 
-// ReadJSON reads what WriteJSON wrote. Without a file the value stays as it is.
+// ReadJSON decodes a JSON file into value. If the file does not exist, value is unchanged and there is no error.
 func ReadJSON(file string, value any) error {
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -63,7 +64,7 @@ func ReadJSON(file string, value any) error {
 	return nil
 }
 
-func syncFolder(path string) error {
+func syncDir(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return err

@@ -8,11 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrLocked says that another process has the lock.
+// ErrLocked means that another process holds the lock.
 var ErrLocked = errors.New("another process has it locked")
 
-// Lock takes an exclusive lock on a directory, creating it if needed; [ErrLocked] if it is taken. The
-// kernel takes the lock back the moment its holder dies, however it dies.
+// Lock takes an exclusive lock on a directory, and creates the directory if needed. It does not wait: the error wraps
+// [ErrLocked] if the lock is taken. The kernel releases the lock when the process dies for any reason.
 func Lock(dir string) (unlock func(), err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -34,5 +34,5 @@ func Lock(dir string) (unlock func(), err error) {
 		}
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
-	return func() { _ = f.Close() }, nil // which unlocks it
+	return func() { _ = f.Close() }, nil // closing releases the lock
 }

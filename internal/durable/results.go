@@ -17,33 +17,33 @@ type Cache struct {
 	// MaxBytes bounds the directory; zero means 64 MiB.
 	MaxBytes int64
 
-	mu     sync.Mutex
-	memory map[string][]byte
-	bytes  int
-	// allowance is how many bytes may be written before the directory is measured again.
-	allowance int64
+	mu          sync.Mutex
+	memory      map[string][]byte
+	memoryBytes int
+	// bytesUntilPrune is how many bytes may be written before the directory is pruned again.
+	bytesUntilPrune int64
 }
 
-// Bounds of a [Cache]. Its keys may come from hostile input.
+// Size limits of a [Cache]. They are needed because its keys may come from hostile input.
 const (
 	maxMemoryBytes = 16 << 20
 	maxDiskBytes   = 64 << 20
-	// blockBytes is what the smallest file takes on disk.
+	// blockBytes is the disk space that the smallest file takes.
 	blockBytes = 4096
 )
 
-// Load reports whether it has decoded a result into value. The key must be a file name.
+// Load decodes the cached result for key into value, and reports whether it found one. The key must be a valid file name.
 func (c *Cache) Load(key string, value any) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	data, found := c.memory[key]
 	if !found && c.Dir != "" {
-		data, _ = os.ReadFile(filepath.Join(c.Dir, key)) // no data is no JSON
+		data, _ = os.ReadFile(filepath.Join(c.Dir, key)) // a failed read fails to decode below, which is a cache miss
 	}
 	if json.Unmarshal(data, value) != nil {
 		return false
 	}
-	c.remember(key, data)
+	c.storeInMemory(key, data)
 	return true
 }
 
@@ -55,28 +55,32 @@ func (c *Cache) Store(key string, value any) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.remember(key, data)
+	c.storeInMemory(key, data)
 	if c.Dir == "" || WriteCache(c.Dir, filepath.Join(c.Dir, key), data) != nil {
 		return
 	}
-	if c.allowance -= max(int64(len(data)), blockBytes); c.allowance < 0 {
-		c.prune()
+	c.bytesUntilPrune -= max(int64(len(data)), blockBytes)
+	if c.bytesUntilPrune < 0 {
+		c.pruneDir()
 	}
 }
 
-func (c *Cache) remember(key string, data []byte) {
-	if c.bytes += len(data) - len(c.memory[key]); c.memory == nil || c.bytes > maxMemoryBytes {
+// storeInMemory adds an entry to the in-memory cache. If that exceeds maxMemoryBytes, all other entries are dropped.
+func (c *Cache) storeInMemory(key string, data []byte) {
+	c.memoryBytes += len(data) - len(c.memory[key])
+	if c.memory == nil || c.memoryBytes > maxMemoryBytes {
 		c.memory = map[string][]byte{}
-		c.bytes = len(data)
+		c.memoryBytes = len(data)
 	}
 	c.memory[key] = data
 }
 
-// prune leaves room for a sixteenth of the limit, so that a full directory is not listed for every write.
-func (c *Cache) prune() {
+// pruneDir removes the oldest files until a sixteenth of the size limit is free. The headroom avoids listing a full directory
+// on every write.
+func (c *Cache) pruneDir() {
 	limit := cmp.Or(c.MaxBytes, maxDiskBytes)
-	c.allowance = limit / 16
-	entries, _ := os.ReadDir(c.Dir) // what cannot be listed stays
+	c.bytesUntilPrune = limit / 16
+	entries, _ := os.ReadDir(c.Dir) // files that cannot be listed are kept
 	var files []os.FileInfo
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil {
@@ -86,7 +90,8 @@ func (c *Cache) prune() {
 	slices.SortFunc(files, func(a, b os.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	var total int64
 	for _, f := range files {
-		if total += max(f.Size(), blockBytes); total > limit-c.allowance {
+		total += max(f.Size(), blockBytes)
+		if total > limit-c.bytesUntilPrune {
 			_ = os.Remove(filepath.Join(c.Dir, f.Name())) // the next call tries again
 		}
 	}

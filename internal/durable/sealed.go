@@ -10,15 +10,16 @@ import (
 	"io"
 )
 
-// A SealedCache holds immutable data that may be confidential. Each entry is compressed, and encrypted with a secret that is
-// derived from its key. So a key must have a part that only AWS tells, such as an ETag. The zero value holds nothing.
+// A SealedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
+// from its cache key. A key must therefore include something that only an authorized reader gets from AWS, such as an ETag. The
+// zero value caches nothing.
 type SealedCache struct {
 	Cache *Cache
-	// Scope keeps apart the entries of readers with different permissions.
+	// Scope separates the entries of readers with different permissions.
 	Scope string
 }
 
-// Load returns the data that was stored under the key. A damaged entry is not found.
+// Load returns the data that was stored under the key. A corrupt entry is a cache miss.
 func (c SealedCache) Load(key string) (data []byte, found bool) {
 	var sealed []byte
 	name, aead, err := c.deriveCipher(key)
@@ -44,7 +45,7 @@ func (c SealedCache) Store(key string, data []byte) {
 	c.Cache.Store(name, aead.Seal(nil, nil, compressed.Bytes(), nil))
 }
 
-// deriveCipher takes the file's name from one half of a hash, and its secret from the other.
+// deriveCipher hashes the scope and the key. One half of the hash is the entry's file name, and the other half is its AES key.
 func (c SealedCache) deriveCipher(key string) (name string, aead cipher.AEAD, err error) {
 	sum := sha512.Sum512([]byte(c.Scope + "\x00" + key))
 	block, err := aes.NewCipher(sum[32:])

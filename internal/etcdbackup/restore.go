@@ -23,15 +23,16 @@ import (
 // childArgument is the only argument of the process that restores a snapshot.
 const childArgument = "--internal-restore-etcd-snapshot"
 
-// A report is a line of JSON from the child process. The last one counts. etcd and bbolt crash on some damaged pages,
-// so before each step the child reports what a crash in it would mean.
+// A report is a line of JSON that the child process writes to standard output. The parent uses the last one. etcd and bbolt
+// crash on some damaged pages, so before each step the child writes the report that applies if it crashes in that step.
 type report struct {
 	Corrupt string         `json:"corrupt,omitempty"`
 	Failure string         `json:"failure,omitempty"`
 	Result  *sampledResult `json:"result,omitempty"`
 }
 
-// As an init function, the child works in every program that links this package, test binaries included.
+// init runs the child process if this executable was started as one. Being an init function, it works in every program that
+// links this package, test binaries included.
 func init() { //nolint:gochecknoinits // see above
 	if len(os.Args) != 2 || os.Args[1] != childArgument {
 		return
@@ -41,10 +42,11 @@ func init() { //nolint:gochecknoinits // see above
 	syscall.Exit(0)
 }
 
-// restoreSnapshot checks and restores the snapshot in the working directory, as etcdutl does, and loads the result as a starting member does.
-func restoreSnapshot(ifCrashed func(report)) report {
+// restoreSnapshot checks and restores the snapshot in the working directory, as etcdutl does, and loads the result as a
+// starting etcd member does. Before each step it calls reportOnCrash with the report that applies if the step crashes.
+func restoreSnapshot(reportOnCrash func(report)) report {
 	damaged := report{Corrupt: "the database fails etcd's integrity check"}
-	ifCrashed(damaged)
+	reportOnCrash(damaged)
 	manager := snapshot.NewV3(zap.NewNop())
 	status, err := manager.Status(snapshotFile)
 	if err == nil {
@@ -56,7 +58,7 @@ func restoreSnapshot(ifCrashed func(report)) report {
 		return damaged // the error quotes keys and values
 	}
 
-	ifCrashed(report{})
+	reportOnCrash(report{})
 	const dataDir, peer = "restored", "http://127.0.0.1:2380"
 	err = manager.Restore(snapshot.RestoreConfig{
 		SnapshotPath: snapshotFile, OutputDataDir: dataDir, Name: "verify", PeerURLs: []string{peer}, InitialCluster: "verify=" + peer, InitialClusterToken: "verify",
@@ -81,6 +83,7 @@ func restoreSnapshot(ifCrashed func(report)) report {
 	return report{Result: &sampledResult{Result{Revision: all.Rev, Keys: int64(all.Count)}, sample}}
 }
 
+// sampleKeys returns a sample of the restored keys in [keysample.Ranges].
 func sampleKeys(store mvcc.ReadView) (keysample.Sample, error) {
 	var keys []keysample.Key
 	for _, r := range keysample.Ranges {

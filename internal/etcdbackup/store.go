@@ -1,6 +1,6 @@
-// Package etcdbackup answers: which backups has etcd-manager taken, and can this one be restored?
+// Package etcdbackup lists etcd-manager's backups, and verifies that a backup can be restored.
 //
-// Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] opens nothing, and [Store.Verify] returns
+// Start with [Open]. A backup holds every Secret of its cluster, so [Store.List] reads no object, and [Store.Verify] returns
 // only numbers and hashes. ADR 45 has the design.
 package etcdbackup
 
@@ -20,7 +20,7 @@ const (
 	metaObject = "_etcd_backup.meta"
 )
 
-// A Backup is what the listing of a store says about one backup.
+// A Backup describes one backup, as far as the store's listing shows it.
 type Backup struct {
 	// Name is the backup's folder, as in 2026-01-02T15:04:05Z-000001.
 	Name string

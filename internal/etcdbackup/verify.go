@@ -46,8 +46,8 @@ type CorruptError struct{ Name, Reason string }
 
 func (e *CorruptError) Error() string { return "backup " + e.Name + " is corrupt: " + e.Reason }
 
-// slot lets one verification run at a time, which bounds the memory and the disk space of the whole process.
-var slot = make(chan struct{}, 1)
+// verifySemaphore allows one verification at a time, which bounds the memory and disk use of the whole process.
+var verifySemaphore = make(chan struct{}, 1)
 
 // Verify restores a backup into a scratch directory under [os.TempDir], in a sandboxed process, and removes the directory.
 // It needs disk space for twice the database, plus 128 MiB. The error is a [*CorruptError] if the backup is bad, and
@@ -57,18 +57,18 @@ func (s Store) Verify(ctx context.Context, name string) (Result, error) {
 	return result, err
 }
 
-// VerifyAndSample is [Store.Verify], and also returns what the result of a restore is compared with.
+// VerifyAndSample is like [Store.Verify], and also returns a sample of the backup's keys to compare with etcd after a restore.
 func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysample.Sample, error) {
 	if name != path.Base(name) || name == "." || name == ".." {
 		return Result{}, nil, fmt.Errorf("%q is not the name of a backup", name)
 	}
 	select {
-	case slot <- struct{}{}:
-		defer func() { <-slot }()
+	case verifySemaphore <- struct{}{}:
+		defer func() { <-verifySemaphore }()
 	case <-ctx.Done():
 		return Result{}, nil, fmt.Errorf("wait for another verification: %w", ctx.Err())
 	}
-	result, err := s.verify(ctx, name)
+	result, err := s.downloadAndRestore(ctx, name)
 	if corrupt, is := errors.AsType[*CorruptError](err); is {
 		corrupt.Name = name
 	} else if err != nil {
@@ -77,13 +77,14 @@ func (s Store) VerifyAndSample(ctx context.Context, name string) (Result, keysam
 	return result.Result, result.Sample, err
 }
 
-// sampledResult is what the process that restores a snapshot finds.
+// sampledResult is the outcome of a successful restore in the child process.
 type sampledResult struct {
 	Result
 	Sample keysample.Sample `json:"sample"`
 }
 
-func (s Store) verify(ctx context.Context, name string) (_ sampledResult, err error) {
+// downloadAndRestore downloads a backup into a locked scratch directory, restores it in the sandbox, and removes the directory.
+func (s Store) downloadAndRestore(ctx context.Context, name string) (_ sampledResult, err error) {
 	version, err := s.readEtcdVersion(ctx, name)
 	if err != nil {
 		return sampledResult{}, err
@@ -99,7 +100,7 @@ func (s Store) verify(ctx context.Context, name string) (_ sampledResult, err er
 		return sampledResult{}, err
 	}
 	defer unlock()
-	size, err := s.download(ctx, name, filepath.Join(dir, snapshotFile))
+	size, err := s.downloadSnapshot(ctx, name, filepath.Join(dir, snapshotFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		// etcd-manager may have just pruned the backup.
 		if _, err = s.readEtcdVersion(ctx, name); err == nil {
@@ -127,8 +128,9 @@ func RemoveLeftovers() {
 	}
 }
 
-var etcdVersion = regexp.MustCompile(`^v?3\.\d+\.\d+[-+.\w]{0,32}$`)
+var etcdVersionPattern = regexp.MustCompile(`^v?3\.\d+\.\d+[-+.\w]{0,32}$`)
 
+// readEtcdVersion returns the etcd version from a backup's metadata object.
 func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error) {
 	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+metaObject)
 	if err != nil {
@@ -142,13 +144,13 @@ func (s Store) readEtcdVersion(ctx context.Context, name string) (string, error)
 	var meta struct {
 		EtcdVersion string `json:"etcdVersion"`
 	}
-	if json.Unmarshal(text, &meta) != nil || !etcdVersion.MatchString(meta.EtcdVersion) {
+	if json.Unmarshal(text, &meta) != nil || !etcdVersionPattern.MatchString(meta.EtcdVersion) {
 		return "", &CorruptError{Reason: metaObject + " is not JSON with the etcdVersion of an etcd 3"}
 	}
 	return meta.EtcdVersion, nil
 }
 
-// An errorReader remembers the error of its source, which tells a broken download from a truncated object.
+// An errorReader records the read error of its source, to distinguish a failed download from a truncated object.
 type errorReader struct {
 	io.Reader
 	err error
@@ -162,14 +164,14 @@ func (r *errorReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// download decompresses a backup into a file, checks its checksums, and returns the size of the database.
-func (s Store) download(ctx context.Context, name, to string) (int64, error) {
+// downloadSnapshot decompresses a backup into a file, checks its checksums, and returns the size of the database.
+func (s Store) downloadSnapshot(ctx context.Context, name, destination string) (int64, error) {
 	body, err := kopsstore.OpenBackup(ctx, s.objects, name+"/"+dataObject)
 	if err != nil {
 		return 0, err
 	}
 	defer body.Close()
-	file, err := os.OpenFile(to, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := os.OpenFile(destination, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return 0, err
 	}
@@ -177,7 +179,8 @@ func (s Store) download(ctx context.Context, name, to string) (int64, error) {
 	source := &errorReader{Reader: body}
 	unpacked := &errorReader{}
 	var size int64
-	if unpacked.Reader, unpacked.err = gzip.NewReader(source); unpacked.err == nil {
+	unpacked.Reader, unpacked.err = gzip.NewReader(source)
+	if unpacked.err == nil {
 		size, err = io.Copy(file, io.LimitReader(unpacked, MaxSize+1))
 	}
 	switch {
@@ -196,7 +199,7 @@ func (s Store) download(ctx context.Context, name, to string) (int64, error) {
 }
 
 // checkDigest compares a database with the SHA-256 that etcd appends to it. etcd's restore does the same, but its
-// error cannot be told from a full disk.
+// error cannot be distinguished from a full disk.
 func checkDigest(file *os.File, size int64) error {
 	if size <= 0 || size%512 != 0 {
 		return &CorruptError{Reason: "the snapshot has no SHA-256 at its end: it is truncated, or not a snapshot of etcd"}
@@ -224,7 +227,8 @@ func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResul
 	const memory = 1 << 30
 	out, err := sandbox.Run(ctx, sandbox.Command{
 		Path: self, Args: []string{childArgument}, Dir: dir, Env: []string{"GOMAXPROCS=2", fmt.Sprint("GOMEMLIMIT=", memory/2)},
-		// A file may take a quarter of Writes. etcd preallocates 64 MB for its log, and grows a database by 16 MiB.
+		// The sandbox limits each file to a quarter of Writes. etcd preallocates 64 MB for its log, and grows a database by 16
+		// MiB.
 		Limits: sandbox.Limits{Memory: memory, CPUTime: 15 * time.Minute, WallTime: time.Hour, Writes: 4 * (size + 128<<20), MappedFiles: 2*size + 2<<30},
 	})
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package keysample answers: does a restored etcd have the data of its backup?
+// Package keysample checks that a restored etcd has the data of its backup, by comparing a sample of keys.
 //
-// Kubernetes rewrites and deletes most keys as soon as it runs, so only some are compared: namespaces, and keys that are not
-// Kubernetes's. A [Sample] has hashes of them, and no name or value.
+// Kubernetes rewrites and deletes most keys as soon as it runs, so only namespaces and keys outside /registry/ are compared. A
+// [Sample] contains only hashes, never names or values.
 package keysample
 
 import (
@@ -10,10 +10,10 @@ import (
 	"fmt"
 )
 
-// A Range has the keys from From up to, and without, To.
+// A Range is a range of etcd keys. From is inclusive and To is exclusive.
 type Range struct{ From, To string }
 
-// Ranges have the keys that are compared. "0" is the character after "/".
+// Ranges cover the keys that are compared. "0" is the character after "/".
 var Ranges = []Range{
 	{"\x00", "/registry/"},
 	{"/registry/namespaces/", "/registry/namespaces0"},
@@ -23,18 +23,19 @@ var Ranges = []Range{
 // maxKeys keeps a sample below 5 kB.
 const maxKeys = 100
 
-// A Key is one of etcd's. Version is 1 until it is written again.
+// A Key is an etcd key with its value. Version is 1 until the key is written again.
 type Key struct {
 	Name, Value []byte
 	Version     int64
-	// Leased keys are gone soon.
+	// Leased is set for a key with an etcd lease, which expires soon.
 	Leased bool
 }
 
 // A Sample maps the hash of a key's name to that of its value.
 type Sample map[string]string
 
-// New picks keys evenly from those that a backup has in [Ranges].
+// New returns an evenly spaced sample of the keys, which should be a backup's keys in [Ranges]. It skips leased keys and
+// terminating namespaces.
 func New(keys []Key) Sample {
 	sample := Sample{}
 	step := 1 + len(keys)/maxKeys
@@ -42,21 +43,21 @@ func New(keys []Key) Sample {
 		key := keys[i]
 		isBeingDeleted := bytes.Contains(key.Value, []byte("Terminating")) // the phase of a namespace
 		if !key.Leased && !isBeingDeleted {
-			sample[hash(key.Name)] = hash(key.Value)
+			sample[shortHash(key.Name)] = shortHash(key.Value)
 		}
 	}
 	return sample
 }
 
-// Mismatches counts the sampled keys that are not among found, or have another value although they were not written again.
+// Mismatches counts the sampled keys that are missing from found, or have a different value although they were not rewritten.
 func (s Sample) Mismatches(found []Key) int {
 	matches := 0
 	for _, key := range found {
-		if value, sampled := s[hash(key.Name)]; sampled && (key.Version > 1 || value == hash(key.Value)) {
+		if value, sampled := s[shortHash(key.Name)]; sampled && (key.Version > 1 || value == shortHash(key.Value)) {
 			matches++
 		}
 	}
 	return len(s) - matches
 }
 
-func hash(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }
+func shortHash(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }

@@ -19,24 +19,24 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-// A Purpose is what an authority of a cluster signs for.
+// A Purpose selects one of a cluster's certificate authorities, and describes the client certificates to issue from it.
 type Purpose struct {
-	// keysets are the names under which kops keeps the authority, the newest first.
+	// keysets are the names that kops has used for the CA's keyset, newest first.
 	keysets []string
 	subject pkix.Name
-	// lifetime is how long a client certificate is good for.
+	// lifetime is how long a client certificate is valid.
 	lifetime time.Duration
 }
 
-// Kubernetes is the administration of a cluster: the organization is the group that Kubernetes lets do
-// everything. An hour is no more than kops gives by --admin unasked (18 h) and no less than a reconcile takes.
+// Kubernetes is the purpose for admin access to the Kubernetes API, through the group system:masters. The lifetime of one hour
+// covers a reconcile, and is below the 18 hours that kops export kubeconfig --admin defaults to.
 var Kubernetes = Purpose{
-	keysets: []string{"kubernetes-ca", "ca"}, // the second is that of kops before 1.22
+	keysets: []string{"kubernetes-ca", "ca"}, // kops before 1.22 used "ca"
 	subject: pkix.Name{CommonName: "quorate", Organization: []string{"system:masters"}}, lifetime: time.Hour,
 }
 
-// Etcd is to ask the members of an etcd cluster, who let every client of the authority do everything. A
-// connection to them lives for seconds. All etcd clusters share an authority, but for that of Cilium.
+// Etcd returns the purpose for connecting to the members of the named etcd cluster. They give full access to every client of
+// the CA. Connections last only seconds, so the lifetime is short. All etcd clusters share one CA, except Cilium's.
 func Etcd(etcd string) Purpose {
 	keyset := "etcd-clients-ca"
 	if etcd == "cilium" {
@@ -45,7 +45,7 @@ func Etcd(etcd string) Purpose {
 	return Purpose{keysets: []string{keyset}, subject: pkix.Name{CommonName: "quorate"}, lifetime: 5 * time.Minute}
 }
 
-// An Authority may sign for a cluster.
+// An Authority is one of a cluster's certificate authorities, with its private key.
 type Authority struct {
 	purpose     Purpose
 	certificate *x509.Certificate
@@ -53,57 +53,59 @@ type Authority struct {
 	trusted     []*x509.Certificate
 }
 
-// String keeps the key out of what is printed.
+// String returns a fixed text, so that the private key is never printed.
 func (Authority) String() string { return "the certificate authority of a cluster" }
 
 // GoString is [Authority.String], for %#v.
 func (a Authority) GoString() string { return a.String() }
 
-// Open reads an authority of a cluster with its private key. The folder is the cluster's in the store.
-func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (a Authority, first error) {
+// Open reads a certificate authority and its private key from the cluster's folder in the state store. If no keyset of the
+// purpose can be read, it returns the error of the first.
+func Open(ctx context.Context, s kopsstore.Store, folder string, purpose Purpose) (a Authority, firstErr error) {
 	for _, name := range purpose.keysets {
 		data, err := kopsstore.ReadPrivateKeyset(ctx, s, folder, name)
 		if err == nil {
-			if a, err = authorityOf(data, purpose); err == nil {
+			if a, err = parseAuthority(data, purpose); err == nil {
 				return a, nil
 			}
 			err = fmt.Errorf("read keyset %s: %w", name, err)
 		}
-		first = cmp.Or(first, err)
+		firstErr = cmp.Or(firstErr, err)
 	}
-	return Authority{}, first
+	return Authority{}, firstErr
 }
 
-func authorityOf(data []byte, purpose Purpose) (Authority, error) {
-	k, err := parse(data)
+// parseAuthority parses a Keyset document, and checks that its primary key matches its primary certificate.
+func parseAuthority(data []byte, purpose Purpose) (Authority, error) {
+	k, err := parseKeyset(data)
 	if err != nil {
 		return Authority{}, err
 	}
 	a := Authority{purpose: purpose}
-	if a.trusted, a.certificate, err = k.certificates(); err != nil {
+	if a.trusted, a.certificate, err = k.trustedCertificates(); err != nil {
 		return Authority{}, err
 	}
 	if a.certificate == nil {
 		return Authority{}, errors.New("it has no certificate under its primaryId")
 	}
-	if a.key, err = k.signer(); err != nil {
+	if a.key, err = k.primarySigner(); err != nil {
 		return Authority{}, err
 	}
-	if of, ok := a.key.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !of.Equal(a.certificate.PublicKey) {
+	if publicKey, ok := a.key.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !publicKey.Equal(a.certificate.PublicKey) {
 		return Authority{}, errors.New("its private key does not belong to its certificate")
 	}
 	return a, nil
 }
 
-// client signs a certificate for a new key, which never leaves the process.
-func (a Authority) client(now time.Time) (tls.Certificate, error) {
+// issueClientCertificate generates a key and signs a client certificate for it. The key never leaves the process.
+func (a Authority) issueClientCertificate(now time.Time) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
 	template := &x509.Certificate{
 		Subject:     a.purpose.subject,
-		NotBefore:   now.Add(-5 * time.Minute), // clocks differ
+		NotBefore:   now.Add(-5 * time.Minute), // allow for clock skew
 		NotAfter:    now.Add(a.purpose.lifetime),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
@@ -115,8 +117,8 @@ func (a Authority) client(now time.Time) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
-// holder keeps a client certificate of an authority for half its life: a signature costs more than a connection.
-type holder struct {
+// certificateCache reuses a client certificate for half its lifetime, because signing costs more than connecting.
+type certificateCache struct {
 	Authority
 
 	mu     sync.Mutex
@@ -124,62 +126,64 @@ type holder struct {
 	issued time.Time
 }
 
-func (h *holder) certificate(now time.Time) (*tls.Certificate, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if age := now.Sub(h.issued); h.cached == nil || age < 0 || age > h.purpose.lifetime/2 {
-		fresh, err := h.client(now)
+// currentCertificate returns the cached certificate. It issues a new one if that is too old or the clock has gone backwards.
+func (c *certificateCache) currentCertificate(now time.Time) (*tls.Certificate, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if age := now.Sub(c.issued); c.cached == nil || age < 0 || age > c.purpose.lifetime/2 {
+		fresh, err := c.issueClientCertificate(now)
 		if err != nil {
 			return nil, err
 		}
-		h.cached = &fresh
-		h.issued = now
+		c.cached = &fresh
+		c.issued = now
 	}
-	return h.cached, nil
+	return c.cached, nil
 }
 
-// TLS is for clients of servers that these authorities signed for. A connection gets a certificate by the authority that
-// its server asks for.
+// TLS returns a client configuration that trusts the authorities. Each connection presents a client certificate from the first
+// authority that its server accepts.
 func TLS(now func() time.Time, authorities ...Authority) *tls.Config {
 	roots := x509.NewCertPool()
-	var holders []*holder
+	var caches []*certificateCache
 	for _, a := range authorities {
-		holders = append(holders, &holder{Authority: a})
+		caches = append(caches, &certificateCache{Authority: a})
 		for _, c := range a.trusted {
 			roots.AddCert(c)
 		}
 	}
 	return &tls.Config{
 		RootCAs: roots, MinVersion: tls.VersionTLS12, Time: now,
-		GetClientCertificate: func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			mine := &tls.Certificate{} // if none is asked for, the server says what is wrong with the last
-			for _, h := range holders {
+		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			certificate := &tls.Certificate{} // if the server accepts none, send the last, so that the server reports why
+			for _, cache := range caches {
 				var err error
-				if mine, err = h.certificate(now()); err != nil || asked.SupportsCertificate(mine) == nil {
-					return mine, err
+				if certificate, err = cache.currentCertificate(now()); err != nil || request.SupportsCertificate(certificate) == nil {
+					return certificate, err
 				}
 			}
-			return mine, nil
+			return certificate, nil
 		},
 	}
 }
 
-// PEM returns a source of client certificates with their keys, and of the certificates to trust, for a library that takes nothing else.
+// PEM returns a function that gives the trusted CA certificates, a current client certificate and its key, all PEM-encoded. It
+// is for libraries that do not accept a [tls.Config].
 func (a Authority) PEM(now func() time.Time) func() (trusted, certificate, key []byte, err error) {
-	h := &holder{Authority: a}
+	cache := &certificateCache{Authority: a}
 	return func() (trusted, certificate, key []byte, err error) {
-		mine, err := h.certificate(now())
+		client, err := cache.currentCertificate(now())
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		der, err := x509.MarshalPKCS8PrivateKey(mine.PrivateKey)
+		der, err := x509.MarshalPKCS8PrivateKey(client.PrivateKey)
 		for _, c := range a.trusted {
-			trusted = append(trusted, encode("CERTIFICATE", c.Raw)...)
+			trusted = append(trusted, encodePEM("CERTIFICATE", c.Raw)...)
 		}
-		return trusted, encode("CERTIFICATE", mine.Certificate[0]), encode("PRIVATE KEY", der), err
+		return trusted, encodePEM("CERTIFICATE", client.Certificate[0]), encodePEM("PRIVATE KEY", der), err
 	}
 }
 
-func encode(kind string, der []byte) []byte {
+func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }

@@ -1,11 +1,10 @@
-// Package kopskeys answers one question: what do we do with the private keys and secrets of a cluster?
+// Package kopskeys reads and writes the private keys and secrets in a cluster's kops state store.
 //
-// [Open] reads a certificate authority with its private key from the cluster's state store: that of [Kubernetes], or of
-// [Etcd]. [TLS] signs short-lived client certificates with it in memory, and [Authority.Transport] talks to the API
-// servers with them, as `kops export kubeconfig --admin` lets users do. An
-// [Authority] never prints its key. [Certificates] reads the half of an authority that is no secret, and [Public] makes
-// that half.
+// [Open] reads the certificate authority of [Kubernetes] or [Etcd] with its private key. [TLS] uses it to sign short-lived
+// client certificates in memory, and [Authority.Transport] uses those to call the API servers, like a user after `kops export
+// kubeconfig --admin`. An [Authority] never prints its key. [Certificates] reads only the public CA certificates, and [Public]
+// strips the private keys from a keyset.
 //
-// [Open] is only for where a person allowed it (--keys-from-state). [PutSecret] and [Rotate] write, and only an
-// operator's own command calls them.
+// Call [Open] only if the user has allowed it (--keys-from-state). [PutSecret] and [Rotate] write to the state store, and are
+// called only by commands that an operator runs.
 package kopskeys

@@ -16,14 +16,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Secrets are those that kops leaves to operators.
+// Secrets are the names of the secrets that kops does not generate, and that operators must supply.
 var Secrets = []string{"ciliumpassword", "dockerconfig", "encryptionconfig"}
 
-// PutSecret writes one of [Secrets] into a cluster's folder of secrets, in kops's form. Unless replace is set, one that
-// exists is an [fs.ErrExist]. No error quotes the data.
+// PutSecret writes one of [Secrets] to a cluster's secrets folder, in kops's format. If the secret exists and replace is false,
+// the error wraps [fs.ErrExist]. Errors never quote the data.
 func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string, data []byte, replace bool) error {
 	var fields map[string]any
-	if yaml.Unmarshal(data, &fields) != nil || len(fields) == 0 || name == "dockerconfig" && !json.Valid(data) {
+	isYAMLMapping := yaml.Unmarshal(data, &fields) == nil && len(fields) > 0
+	if !isYAMLMapping || name == "dockerconfig" && !json.Valid(data) {
 		return errors.New("it must be a YAML document with fields, or JSON for dockerconfig")
 	}
 	document, err := json.Marshal(struct{ Data []byte }{data})
@@ -37,17 +38,20 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	if err != nil {
 		return err
 	}
-	tag := ""
+	etag := ""
 	if replace {
-		tag = kopsstore.Whatever
+		etag = kopsstore.Whatever
 	}
-	_, err = folder.Put(ctx, name, document, tag)
+	_, err = folder.Put(ctx, name, document, etag)
 	return err
 }
 
-// Rotate gives edit the documents of the keysets in a cluster's folder pki by name, writes those that it returns, and
-// names them. It takes the keysets that kops rotates, or only the one that is named. A keyset that another writer changed
-// since edit got it stays as it is, and ends the call: so whatever edit has checked holds for what is written.
+// Rotate reads the keysets in a cluster's pki folder, calls edit with their documents by name, and writes the documents that
+// edit returns. It returns the names of the keysets that it wrote. It covers all keysets that kops rotates, or just the one
+// named by only.
+//
+// Writes are conditional on the ETag, so edit's checks hold for what is written. If another writer has changed a keyset
+// meanwhile, Rotate leaves that keyset alone and stops with an error.
 func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, edit func(map[string]string) (map[string]string, error)) (written []string, err error) {
 	folder, err := stores.Unguarded(ctx, url)
 	if err != nil {
@@ -58,18 +62,20 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 		return nil, err
 	}
 	keysets := map[string]string{}
-	tags := map[string]string{}
+	etags := map[string]string{}
 	for _, o := range objects {
 		name := topology.StoreSecret{Path: "pki/" + o.Key}.Keyset()
-		if strings.Contains(name, "/") || name != "service-account" && !strings.Contains(name, "-ca") || only != "" && name != only {
+		isRotatable := !strings.Contains(name, "/") && (name == "service-account" || strings.Contains(name, "-ca"))
+		isSelected := only == "" || name == only
+		if !isRotatable || !isSelected {
 			continue
 		}
-		data, tag, err := folder.Get(ctx, o.Key)
+		data, etag, err := folder.Get(ctx, o.Key)
 		if err != nil {
 			return nil, err
 		}
 		keysets[name] = string(data)
-		tags[name] = tag
+		etags[name] = etag
 	}
 	if len(keysets) == 0 {
 		return nil, fmt.Errorf("%sprivate has no such keyset; those of certificate authorities and service-account can be rotated", url)
@@ -78,7 +84,7 @@ func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, ed
 		return nil, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(keysets)) {
-		if _, err = folder.Put(ctx, "private/"+name+"/keyset.yaml", []byte(keysets[name]), tags[name]); errors.Is(err, fs.ErrExist) {
+		if _, err = folder.Put(ctx, "private/"+name+"/keyset.yaml", []byte(keysets[name]), etags[name]); errors.Is(err, fs.ErrExist) {
 			return written, fmt.Errorf("another writer changed the keyset %s meanwhile; run the command again", name)
 		} else if err != nil {
 			return written, err

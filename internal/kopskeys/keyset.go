@@ -28,22 +28,23 @@ type keyset struct {
 		Name string `yaml:"name"`
 	} `yaml:"metadata"`
 	Spec struct {
-		Type      string `yaml:"type"`
-		PrimaryID string `yaml:"primaryId"`
-		Keys      []item `yaml:"keys"`
+		Type      string    `yaml:"type"`
+		PrimaryID string    `yaml:"primaryId"`
+		Keys      []keyPair `yaml:"keys"`
 	} `yaml:"spec"`
 }
 
-// item is one key pair: base64 of PEM. A key that is distrusted since some time counts no more.
-type item struct {
+// keyPair is one entry of a keyset. Public and Private are base64-encoded PEM. An entry with a distrustTimestamp is no longer
+// trusted.
+type keyPair struct {
 	ID         string `yaml:"id"`
 	Distrusted string `yaml:"distrustTimestamp,omitempty"`
 	Public     string `yaml:"publicMaterial"`
 	Private    string `yaml:"privateMaterial,omitempty"`
 }
 
-// parse says nothing of the text in its errors: it may be a key.
-func parse(data []byte) (keyset, error) {
+// parseKeyset parses a Keyset document. Its errors never quote the document, which may contain private keys.
+func parseKeyset(data []byte) (keyset, error) {
 	var k keyset
 	if err := yaml.Unmarshal(data, &k); err != nil || k.Kind != "Keyset" {
 		return keyset{}, errors.New("it is no Keyset document as kops writes it")
@@ -51,9 +52,9 @@ func parse(data []byte) (keyset, error) {
 	return k, nil
 }
 
-// Public is the document of a keyset without its private keys.
+// Public returns a Keyset document with its private keys removed.
 func Public(document string) (string, error) {
-	k, err := parse([]byte(document))
+	k, err := parseKeyset([]byte(document))
 	if err != nil {
 		return "", err
 	}
@@ -64,18 +65,18 @@ func Public(document string) (string, error) {
 	return string(text), err
 }
 
-// secretOf is what is in a secret, by the secret's document.
-func secretOf(document string) ([]byte, error) {
+// parseSecret returns the data of a kops secret document.
+func parseSecret(document string) ([]byte, error) {
 	var secret struct{ Data []byte }
 	if json.Unmarshal([]byte(document), &secret) != nil || len(secret.Data) == 0 {
-		return nil, errors.New("it is no secret as kops writes it") // and nothing is said of its text
+		return nil, errors.New("it is no secret as kops writes it") // never quote the secret
 	}
 	return secret.Data, nil
 }
 
-// Digest is what kops tells instances of a secret, by the secret's document.
+// Digest returns the hash of a secret that kops puts in the configuration of instances, given the secret's document.
 func Digest(document string) (string, error) {
-	data, err := secretOf(document)
+	data, err := parseSecret(document)
 	if err != nil {
 		return "", err
 	}
@@ -83,10 +84,10 @@ func Digest(document string) (string, error) {
 	return base64.URLEncoding.EncodeToString(sum[:]), nil
 }
 
-// IPsec is what kops copies into Cilium's addon, by the document of the secret ciliumpassword. kops's own YAML library
-// writes it, for the addon's hash depends on where long lines break.
+// IPsec returns the YAML that kops copies into Cilium's addon, given the document of the ciliumpassword secret. It uses the
+// same YAML library as kops, because the addon's hash depends on where long lines break.
 func IPsec(document string) (string, error) {
-	data, err := secretOf(document)
+	data, err := parseSecret(document)
 	if err != nil {
 		return "", err
 	}
@@ -98,57 +99,57 @@ func IPsec(document string) (string, error) {
 	return string(text), err
 }
 
-// PublicPath is where Quorate keeps what [Public] or [Digest] gives of a document that S3 knows by that entity tag. It is
-// beside the clusters' folders, for kops deletes no cluster in whose folder there is a file that it does not know;
-// the tag tells keysets apart that were made after each other for clusters of one name.
-func PublicPath(cluster, name, tag string) string {
-	return path.Join(".quorate", cluster, "pki", name+"-"+strings.Trim(tag, `"`)+".yaml")
+// PublicPath returns the key under which Quorate stores the result of [Public] or [Digest] for the document with the given S3
+// ETag. The key is outside the cluster's folder, because kops refuses to delete a cluster whose folder has unknown files. The
+// ETag distinguishes the keysets of successive clusters with the same name.
+func PublicPath(cluster, name, etag string) string {
+	return path.Join(".quorate", cluster, "pki", name+"-"+strings.Trim(etag, `"`)+".yaml")
 }
 
-// certificates are those that are trusted.
-func (k keyset) certificates() (all []*x509.Certificate, primary *x509.Certificate, err error) {
-	for _, i := range k.Spec.Keys {
-		if i.Distrusted != "" || i.Public == "" {
+// trustedCertificates returns the certificates that are not distrusted. primary is nil if the primary is not among them.
+func (k keyset) trustedCertificates() (all []*x509.Certificate, primary *x509.Certificate, err error) {
+	for _, pair := range k.Spec.Keys {
+		if pair.Distrusted != "" || pair.Public == "" {
 			continue
 		}
-		found, err := base64.StdEncoding.DecodeString(i.Public)
+		pemData, err := base64.StdEncoding.DecodeString(pair.Public)
 		if err != nil {
-			return nil, nil, fmt.Errorf("certificate %s: it is not base64", i.ID)
+			return nil, nil, fmt.Errorf("certificate %s: it is not base64", pair.ID)
 		}
-		parsed, err := cert.ParseCertsPEM(found)
+		parsed, err := cert.ParseCertsPEM(pemData)
 		if err != nil {
-			return nil, nil, fmt.Errorf("certificate %s: %w", i.ID, err)
+			return nil, nil, fmt.Errorf("certificate %s: %w", pair.ID, err)
 		}
 		all = append(all, parsed[0])
-		if i.ID == k.Spec.PrimaryID {
+		if pair.ID == k.Spec.PrimaryID {
 			primary = parsed[0]
 		}
 	}
 	return all, primary, nil
 }
 
-// signer is the primary key, in whatever form kops or a user wrote it.
-func (k keyset) signer() (crypto.Signer, error) {
-	for _, i := range k.Spec.Keys {
-		if i.ID != k.Spec.PrimaryID || i.Private == "" {
+// primarySigner returns the primary private key. It accepts all PEM formats that kops or a user may have written.
+func (k keyset) primarySigner() (crypto.Signer, error) {
+	for _, pair := range k.Spec.Keys {
+		if pair.ID != k.Spec.PrimaryID || pair.Private == "" {
 			continue
 		}
-		text, err := base64.StdEncoding.DecodeString(i.Private)
+		pemData, err := base64.StdEncoding.DecodeString(pair.Private)
 		if err != nil {
-			return nil, fmt.Errorf("private key %s: it is not base64", i.ID)
+			return nil, fmt.Errorf("private key %s: it is not base64", pair.ID)
 		}
-		key, err := keyutil.ParsePrivateKeyPEM(text)
+		key, err := keyutil.ParsePrivateKeyPEM(pemData)
 		signer, ok := key.(crypto.Signer)
 		if err != nil || !ok {
-			return nil, fmt.Errorf("private key %s: it is in no form that is known", i.ID)
+			return nil, fmt.Errorf("private key %s: it is in no form that is known", pair.ID)
 		}
 		return signer, nil
 	}
 	return nil, errors.New("it has no private key under its primaryId")
 }
 
-// Certificates reads the trusted certificates of the authority of Kubernetes where kops writes them down for the
-// control plane. The store is the cluster's folder.
+// Certificates returns the trusted certificates of the Kubernetes CA from the nodeup configuration of a control-plane group, so
+// it needs no access to private keys. s must be the cluster's folder.
 func Certificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certificate, error) {
 	const folder = "igconfig/control-plane"
 	files, err := s.List(ctx, folder)

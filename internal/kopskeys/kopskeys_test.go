@@ -171,7 +171,7 @@ func toServer(s *httptest.Server) Dial {
 func TestAServerOfAnotherAuthorityIsNotBelieved(t *testing.T) {
 	p, stranger := newPair(t, "kubernetes-ca"), newPair(t, "kubernetes-ca")
 	server := stranger.server(t, tls.RequireAnyClientCert, time.Now) // it takes whoever comes
-	a, err := authorityOf([]byte(document("1", entry("1", p.public(), p.private(), ""))), Kubernetes)
+	a, err := parseAuthority([]byte(document("1", entry("1", p.public(), p.private(), ""))), Kubernetes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestAServerGetsTheCertificateThatItAsksFor(t *testing.T) {
 
 func TestADistrustedAuthorityIsBelievedNoMore(t *testing.T) {
 	old, now := newPair(t, "old"), newPair(t, "new")
-	a, err := authorityOf([]byte(document("2", entry("1", old.public(), old.private(), "2026-01-01T00:00:00Z"), entry("2", now.public(), now.private(), ""))), Etcd("main"))
+	a, err := parseAuthority([]byte(document("2", entry("1", old.public(), old.private(), "2026-01-01T00:00:00Z"), entry("2", now.public(), now.private(), ""))), Etcd("main"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -284,7 +284,7 @@ func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.
 		t.Error("found some in an empty store")
 	}
 	folder := filepath.Join(dir, "igconfig/control-plane/masters")
-	bundle := append(encode("CERTIFICATE", newPair(t, "now").certificate.Raw), encode("CERTIFICATE", newPair(t, "next").certificate.Raw)...)
+	bundle := append(encodePEM("CERTIFICATE", newPair(t, "now").certificate.Raw), encodePEM("CERTIFICATE", newPair(t, "next").certificate.Raw)...)
 	config := "CAs:\n  kubernetes-ca: |\n    " + strings.ReplaceAll(strings.TrimSpace(string(bundle)), "\n", "\n    ")
 	if err := errors.Join(os.MkdirAll(folder, 0o700), os.WriteFile(filepath.Join(folder, "nodeupconfig.yaml"), []byte(config), 0o600)); err != nil {
 		t.Fatal(err)
@@ -298,14 +298,14 @@ func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.
 func TestAKeyIsNeverPrinted(t *testing.T) {
 	p := newPair(t, "kubernetes-ca")
 	text := document("1", entry("1", p.public(), p.private(), ""))
-	a, err := authorityOf([]byte(text), Kubernetes)
+	a, err := parseAuthority([]byte(text), Kubernetes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "%v %+v %#v %s", a, a, a, a)
 	slog.New(slog.NewTextHandler(&out, nil)).Info("look", "authority", a)
-	_, wrong := authorityOf([]byte(strings.Replace(text, "kind: Keyset", "kind: [Keyset", 1)), Kubernetes)
+	_, wrong := parseAuthority([]byte(strings.Replace(text, "kind: Keyset", "kind: [Keyset", 1)), Kubernetes)
 	fmt.Fprintln(&out, wrong)
 	for _, secret := range []string{p.private()[100:140], p.key.D.String(), p.key.Primes[0].String()} {
 		if strings.Contains(out.String(), secret) {

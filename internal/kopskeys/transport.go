@@ -12,16 +12,17 @@ import (
 // Dial connects to an address.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Transport speaks to the API servers of the cluster as an administrator. dial and proxy are those of [http.Transport], and may be nil.
+// Transport returns a transport that authenticates to the cluster's API servers as an administrator. dial and proxy are as in
+// [http.Transport], and may be nil.
 //
-// The API server checks the certificate of a connection with every request, so connections are made anew,
-// with another certificate, when half of its life is over.
+// The API server checks a connection's client certificate on every request. The transport therefore reconnects with a new
+// certificate after half the certificate's lifetime.
 func (a Authority) Transport(dial Dial, proxy func(*http.Request) (*url.URL, error), now func() time.Time) http.RoundTripper {
-	return &renewing{authority: a, dial: dial, proxy: proxy, now: now}
+	return &renewingTransport{authority: a, dial: dial, proxy: proxy, now: now}
 }
 
-// renewing is a transport with a certificate that does not run out.
-type renewing struct {
+// renewingTransport replaces its underlying transport before the client certificate expires.
+type renewingTransport struct {
 	authority Authority
 	dial      Dial
 	proxy     func(*http.Request) (*url.URL, error)
@@ -29,28 +30,28 @@ type renewing struct {
 
 	mu      sync.Mutex
 	current *http.Transport
-	renew   time.Time
+	renewAt time.Time
 }
 
-func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
-	return r.transport().RoundTrip(request)
+func (r *renewingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	return r.currentTransport().RoundTrip(request)
 }
 
-// CloseIdleConnections is that of [http.Transport].
-func (r *renewing) CloseIdleConnections() { r.transport().CloseIdleConnections() }
+// CloseIdleConnections closes the idle connections of the current transport.
+func (r *renewingTransport) CloseIdleConnections() { r.currentTransport().CloseIdleConnections() }
 
-// transport is one whose connections have certificates that are young enough.
-func (r *renewing) transport() *http.Transport {
+// currentTransport returns the underlying transport, and first replaces it if it is due for renewal.
+func (r *renewingTransport) currentTransport() *http.Transport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.now()
-	if r.current != nil && now.Before(r.renew) {
+	if r.current != nil && now.Before(r.renewAt) {
 		return r.current
 	}
 	if r.current != nil {
-		r.current.CloseIdleConnections() // requests in progress keep theirs until they end
+		r.current.CloseIdleConnections() // requests in progress keep their connections
 	}
-	r.renew = now.Add(r.authority.purpose.lifetime / 2)
+	r.renewAt = now.Add(r.authority.purpose.lifetime / 2)
 	r.current = &http.Transport{
 		DialContext: r.dial, Proxy: r.proxy, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig: TLS(r.now, r.authority),

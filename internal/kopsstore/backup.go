@@ -12,13 +12,13 @@ import (
 // OpenBackup streams an object of an etcd backup, which holds every Secret of its cluster. Only internal/etcdbackup calls it.
 // The error wraps [io/fs.ErrNotExist] if there is no such object.
 func OpenBackup(ctx context.Context, s Store, key string) (io.ReadCloser, error) {
-	switch s := opened(s).(type) {
-	case folder:
+	switch s := unguardedStore(s).(type) {
+	case localStore:
 		return s.root.Open(key)
 	case bucket:
-		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(s.name), Key: aws.String(s.key(key))})
+		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(s.name), Key: aws.String(s.fullKey(key))})
 		if err != nil {
-			return nil, s.failed("read", key, absent(err))
+			return nil, s.wrapError("read", key, wrapNotExist(err))
 		}
 		return out.Body, nil
 	}

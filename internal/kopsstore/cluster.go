@@ -11,23 +11,24 @@ import (
 	"strings"
 )
 
-// File is a manifest to write, by its name in the cluster's folder.
+// File is a manifest read from the store, with the file name to save it under.
 type File struct {
 	Name string
 	Data []byte
 }
 
-// Cluster is what a store says of one cluster.
+// Cluster is the content of one cluster's folder in a state store.
 type Cluster struct {
-	// Files are the manifests: the Cluster, then groups and keys by name.
+	// Files are the manifests: first the Cluster, then additional objects, instance groups and SSH keys in the order of their
+	// keys.
 	Files []File
-	// Untaken are the folders of the store that hold something that is not read.
+	// Untaken lists the top-level files and folders whose content is not, or not entirely, in Files.
 	Untaken []string
-	// KopsVersion is the kops that last updated the cluster; empty if none has.
+	// KopsVersion is the version of kops that last updated the cluster. It is empty if kops never has.
 	KopsVersion string
 }
 
-// Clusters lists the clusters of a store, sorted.
+// Clusters returns the names of the clusters in a store, sorted.
 func Clusters(ctx context.Context, s Store) ([]string, error) {
 	keys, err := s.List(ctx, "")
 	var names []string
@@ -39,8 +40,8 @@ func Clusters(ctx context.Context, s Store) ([]string, error) {
 	return names, err
 }
 
-// Read reads the documents of a cluster as the user wrote them, verbatim; the completed specification,
-// in which kops keeps its defaults, is not theirs.
+// Read returns the manifests of a cluster as the user wrote them. It skips the completed spec, which has kops's defaults filled
+// in.
 func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	keys, err := s.List(ctx, name)
 	if err != nil {
@@ -48,12 +49,11 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	}
 	var c Cluster
 	var others []File
-	keysFound := 0
+	sshKeys := 0
 	for _, key := range keys {
 		rest := strings.TrimPrefix(key, name+"/")
 		top, below, _ := strings.Cut(rest, "/")
-		ours := rest == "config" || top == "instancegroup" || rest == "clusteraddons/default" || strings.HasPrefix(rest, "pki/ssh/public/admin/")
-		if !ours {
+		if !isUserDocument(rest) {
 			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(c.Untaken, top) {
 				c.Untaken = append(c.Untaken, top)
 			}
@@ -67,17 +67,18 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		case "config":
 			c.Files = append(c.Files, File{"cluster.yaml", data})
 		case "instancegroup":
-			others = append(others, File{"instancegroup-" + path.Base(below) + ".yaml", labelled(name, data)})
+			others = append(others, File{"instancegroup-" + path.Base(below) + ".yaml", withClusterLabel(name, data)})
 		case "clusteraddons":
-			if len(bytes.TrimSpace(data)) > 0 { // kops writes it also where there are no objects of other APIs
+			if len(bytes.TrimSpace(data)) > 0 { // kops writes this file even if there are no additional objects
 				others = append(others, File{"additional-objects.yaml", data})
 			}
-		default: // a cluster has one public key; where the store has more, all are written, for the user to choose
+		default: // an SSH public key; a cluster uses only one, but all are returned for the user to choose from
 			file := "sshcredential-admin.yaml"
-			if keysFound++; keysFound > 1 {
-				file = fmt.Sprintf("sshcredential-admin-%d.yaml", keysFound)
+			sshKeys++
+			if sshKeys > 1 {
+				file = fmt.Sprintf("sshcredential-admin-%d.yaml", sshKeys)
 			}
-			others = append(others, File{file, credential(name, data)})
+			others = append(others, File{file, sshCredentialManifest(name, data)})
 		}
 	}
 	if len(c.Files) == 0 {
@@ -88,6 +89,14 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 	return c, err
 }
 
+// isUserDocument reports whether a key, relative to the cluster's folder, holds a manifest or the SSH public key.
+func isUserDocument(key string) bool {
+	top, _, _ := strings.Cut(key, "/")
+	isManifest := key == "config" || top == "instancegroup" || key == "clusteraddons/default"
+	return isManifest || strings.HasPrefix(key, "pki/ssh/public/admin/")
+}
+
+// readKopsVersion returns the content of the cluster's kops-version.txt, or "" if keys does not list that file.
 func readKopsVersion(ctx context.Context, s Store, name string, keys []string) (string, error) {
 	key := name + "/kops-version.txt"
 	if !slices.Contains(keys, key) {
@@ -108,9 +117,10 @@ func (c Cluster) Annotate(key, value string) error {
 	return nil
 }
 
-// labelled is a group with the label of its cluster, which a group in a store can lack: there the key says
-// whose it is. Metadata in a form of its own stays, and the manifest's problems tell of it.
-func labelled(cluster string, data []byte) []byte {
+// withClusterLabel adds the label kops.k8s.io/cluster to an InstanceGroup document that lacks it. In a store the label is
+// optional, because the object's key identifies the cluster. Metadata that is not in kops's layout is left unchanged, and
+// validation later reports the missing label.
+func withClusterLabel(cluster string, data []byte) []byte {
 	const label = "kops.k8s.io/cluster"
 	if !bytes.Contains(data, []byte(label)) {
 		data, _ = addMetadata(data, "labels", label, cluster)
@@ -126,23 +136,23 @@ func addMetadata(data []byte, section, key, value string) (_ []byte, ok bool) {
 	}
 	entry := "    " + key + ": " + value + "\n"
 	heading := "  " + section + ":"
-	metadata := indented.Find(after)
-	at := 0
+	metadata := indentedBlock.Find(after)
+	offset := 0
 	text := heading + "\n" + entry
 	if i := bytes.Index(append([]byte("\n"), metadata...), []byte("\n"+heading+"\n")); i >= 0 {
-		at = i + len(heading+"\n")
+		offset = i + len(heading+"\n")
 		text = entry
 	} else if bytes.Contains(metadata, []byte(heading)) {
 		return data, false
 	}
-	return slices.Concat(before, []byte("\nmetadata:\n"), after[:at], []byte(text), after[at:]), true
+	return slices.Concat(before, []byte("\nmetadata:\n"), after[:offset], []byte(text), after[offset:]), true
 }
 
-// credential is the document of a public key, which the store has as a line of authorized_keys.
-func credential(cluster string, line []byte) []byte {
+// sshCredentialManifest returns an SSHCredential document for a public key, which the store holds as an authorized_keys line.
+func sshCredentialManifest(cluster string, line []byte) []byte {
 	return fmt.Appendf(nil, "apiVersion: kops.k8s.io/v1alpha2\nkind: SSHCredential\nmetadata:\n  labels:\n    kops.k8s.io/cluster: %s\n  name: admin\nspec:\n  publicKey: %q\n",
 		cluster, bytes.TrimSpace(line))
 }
 
-// indented matches the lines of a block, up to the first that is not indented.
-var indented = regexp.MustCompile(`^(?:(?: .*)?(?:\n|$))*`)
+// indentedBlock matches the lines of a block, up to the first that is not indented.
+var indentedBlock = regexp.MustCompile(`^(?:(?: .*)?(?:\n|$))*`)

@@ -7,63 +7,64 @@ import (
 	"strings"
 )
 
-// An Opener opens a folder of a state store by its URL; [Buckets] does.
+// An Opener opens a folder of a state store by its URL. [Buckets] implements it.
 type Opener interface {
 	Open(ctx context.Context, url string) (Store, error)
 }
 
-// Mounts opens the folder of one cluster as if all its files were in it, although its manifest has a keyStore or a
-// secretStore elsewhere. Other URLs are opened as they are.
+// Mounts is an [Opener] for a cluster whose manifest has a separate keyStore or secretStore. It presents those stores as
+// subfolders of the cluster's folder. Any other URL is opened unchanged.
 type Mounts struct {
 	Stores Opener
-	// Base is the URL of the cluster's folder, and Elsewhere are those of its folders that are not in it, by their usual names.
+	// Base is the URL of the cluster's folder. Elsewhere maps the name of each relocated subfolder, such as "pki", to its URL.
 	Base      string
 	Elsewhere map[string]string
 }
 
-// Open gives a store that opens no secret, wherever that is.
+// Open returns the store at a URL. The store refuses to read secrets, including those in the mounted folders.
 func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 	home, err := m.Stores.Open(ctx, url)
 	if err != nil || url != m.Base || len(m.Elsewhere) == 0 {
 		return home, err
 	}
-	all := mounted{opened(home), map[string]Store{}}
+	all := mountedStore{unguardedStore(home), map[string]Store{}}
 	for name, url := range m.Elsewhere {
 		store, err := m.Stores.Open(ctx, url)
 		if err != nil {
 			return nil, err
 		}
-		all.folders[name] = opened(store)
+		all.folders[name] = unguardedStore(store)
 	}
-	return closed{all, fmt.Sprintf("%s (with %v)/", url, m.Elsewhere)}, nil // it has other keys than the folder itself
+	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.Elsewhere)}, nil // a distinct URL, because snapshots must not share its listings with the plain folder
 }
 
-// mounted is a store with other stores in the place of some folders. List shows only its own keys.
-type mounted struct {
+// mountedStore is a store with other stores mounted at some of its top-level folders. List ignores the mounts.
+type mountedStore struct {
 	Store
 	folders map[string]Store
 }
 
-func (m mounted) at(key string) (Store, string) {
+// resolve returns the store that holds a key, and the key within that store.
+func (m mountedStore) resolve(key string) (Store, string) {
 	if name, rest, _ := strings.Cut(key, "/"); m.folders[name] != nil {
 		return m.folders[name], rest
 	}
 	return m.Store, key
 }
 
-func (m mounted) Read(ctx context.Context, key string) ([]byte, error) {
-	store, key := m.at(key)
+func (m mountedStore) Read(ctx context.Context, key string) ([]byte, error) {
+	store, key := m.resolve(key)
 	return store.Read(ctx, key)
 }
 
-func (m mounted) Stat(ctx context.Context, key string) (Object, error) {
-	store, there := m.at(key)
-	o, err := store.Stat(ctx, there)
+func (m mountedStore) Stat(ctx context.Context, key string) (Object, error) {
+	store, innerKey := m.resolve(key)
+	o, err := store.Stat(ctx, innerKey)
 	o.Key = key
 	return o, err
 }
 
-func (m mounted) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
+func (m mountedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
 	all, err := m.Store.Objects(ctx, prefix, after)
 	if err != nil {
 		return nil, err
@@ -75,7 +76,8 @@ func (m mounted) Objects(ctx context.Context, prefix, after string) ([]Object, e
 			return nil, err
 		}
 		for _, o := range objects {
-			if o.Key = name + "/" + o.Key; strings.HasPrefix(o.Key, prefix) && o.Key > after {
+			o.Key = name + "/" + o.Key
+			if strings.HasPrefix(o.Key, prefix) && o.Key > after {
 				all = append(all, o)
 			}
 		}

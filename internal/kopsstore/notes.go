@@ -17,59 +17,61 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Notes are small objects of our own, in the folder .quorate beside those of the clusters: kops never reads there,
-// and deletes no cluster in whose own folder there is a file that it does not know.
+// Notes stores Quorate's own small documents in the .quorate folder, beside the clusters' folders. kops never reads that
+// folder. The documents cannot be in a cluster's folder, because kops refuses to delete a cluster whose folder has unknown
+// files.
 type Notes interface {
-	// List gives what is below a prefix, sorted by key.
+	// List returns the objects under a prefix, sorted by key.
 	List(ctx context.Context, prefix string) ([]Object, error)
-	// Get gives a note with the tag that tells this state of it from all others; [fs.ErrNotExist] if it is not there.
+	// Get returns a document and its ETag. The error wraps [fs.ErrNotExist] if there is no such document.
 	Get(ctx context.Context, key string) (data []byte, tag string, err error)
-	// Put writes a note if it still is as it was when it had the tag; [fs.ErrExist] if it is not. No tag means that
-	// there must be none yet, and [Whatever] that anything may be there.
+	// Put writes a document if its current ETag is tag, and returns the new ETag. Otherwise the error wraps [fs.ErrExist]. An
+	// empty tag requires that the document does not exist, and [Whatever] writes unconditionally.
 	Put(ctx context.Context, key string, data []byte, tag string) (newTag string, err error)
-	// Delete succeeds for what is not there.
+	// Delete removes a document. A missing document is not an error.
 	Delete(ctx context.Context, key string) error
 }
 
-// Whatever is the tag of notes that are written over whatever is there.
+// Whatever is the ETag that makes [Notes.Put] write unconditionally.
 const Whatever = "*"
 
-// Notes opens those beside the folder of a cluster, which is a URL as [Buckets.Open] takes it. They can be written if
-// the clients can write.
+// Notes opens the .quorate folder beside a cluster's folder, which is given as an s3:// URL. Writes succeed only if the AWS
+// clients may write.
 func (b *Buckets) Notes(ctx context.Context, cluster string) (Notes, error) {
 	return b.Unguarded(ctx, topology.Beside(cluster)+"/.quorate")
 }
 
-// Unguarded opens a folder of a bucket so that all in it can be read and written, keys and secrets too.
+// Unguarded opens an S3 folder for reading and writing any object in it, including private keys and secrets.
 func (b *Buckets) Unguarded(ctx context.Context, url string) (Notes, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
 		return nil, fmt.Errorf("%s is no folder of a bucket, and nothing is written elsewhere", url)
 	}
 	name, folder, _ := strings.Cut(rest, "/")
-	client, err := b.client(ctx, name)
+	client, err := b.clientFor(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	return bucketNotes{bucket{client, name, strings.TrimPrefix(path.Clean(folder), "/")}}, nil
 }
 
-// A Note is one of them.
+// A Note refers to one document in a [Notes] store.
 type Note struct {
 	Notes
 	Key string
 }
 
-// Read is [Notes.Get].
+// Read returns the document and its ETag; see [Notes.Get].
 func (n Note) Read(ctx context.Context) (data []byte, tag string, err error) {
 	return n.Get(ctx, n.Key)
 }
 
-// Write is [Notes.Put].
+// Write writes the document if its current ETag is tag; see [Notes.Put].
 func (n Note) Write(ctx context.Context, data []byte, tag string) (newTag string, err error) {
 	return n.Put(ctx, n.Key, data, tag)
 }
 
+// bucketNotes implements [Notes] with S3's conditional writes.
 type bucketNotes struct{ bucket }
 
 func (n bucketNotes) List(ctx context.Context, prefix string) ([]Object, error) {
@@ -77,7 +79,7 @@ func (n bucketNotes) List(ctx context.Context, prefix string) ([]Object, error) 
 }
 
 func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag string) (string, error) {
-	in := &s3.PutObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.key(key)), Body: bytes.NewReader(data)}
+	in := &s3.PutObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.fullKey(key)), Body: bytes.NewReader(data)}
 	switch tag {
 	case "":
 		in.IfNoneMatch = aws.String("*")
@@ -87,19 +89,19 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 	}
 	out, err := n.client.PutObject(ctx, in)
 	if err != nil {
-		// 412 says that it is another, 409 that it is being written at this moment, and 404 that it is gone.
+		// The object has changed (412), is being written concurrently (409), or was deleted (404).
 		if slices.Contains([]string{"PreconditionFailed", "ConditionalRequestConflict", "NoSuchKey"}, awsapi.Code(err)) {
 			err = errors.Join(fs.ErrExist, err)
 		}
-		return "", n.failed("write", key, err)
+		return "", n.wrapError("write", key, err)
 	}
 	return aws.ToString(out.ETag), nil
 }
 
 func (n bucketNotes) Delete(ctx context.Context, key string) error {
-	_, err := n.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.key(key))})
+	_, err := n.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: aws.String(n.name), Key: aws.String(n.fullKey(key))})
 	if err != nil {
-		return n.failed("delete", key, err)
+		return n.wrapError("delete", key, err)
 	}
 	return nil
 }

@@ -11,25 +11,26 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// Two listings show all of a cluster's folder but the backups of etcd, of which it has thousands.
+// A cluster's folder has thousands of etcd backups. Two listings cover everything else: the prefix AddonsFolder, and the keys
+// after AfterBackups.
 const (
-	// AddonsFolder is the only one that sorts before the backups.
+	// AddonsFolder is the only folder that sorts before backups/.
 	AddonsFolder = "addons/"
 	// AfterBackups sorts after every key below backups/.
 	AfterBackups = "backups0"
 )
 
-// A snapshot is what one plan has seen of the state stores.
+// A snapshot caches the state store's responses for the duration of one plan.
 type snapshot struct {
 	cache durable.SealedCache
 
 	mu       sync.Mutex
 	listings []*listing
-	// answers has a func() (T, error) for each request but listings; see askOnce.
-	answers sync.Map
+	// responses has a func() (T, error) for each request other than a listing; see requestOnce.
+	responses sync.Map
 }
 
-// A listing is sent by the first caller that needs it.
+// A listing is a lazy list request. It is sent once, by the first caller that needs it.
 type listing struct {
 	url, prefix, after string
 
@@ -40,9 +41,11 @@ type listing struct {
 
 type snapshotKey struct{}
 
-// WithSnapshot returns a context in which the stores of [Buckets.Open] send no request twice. A listing answers for all keys that it
-// covers, and an object is downloaded only if the cache lacks the ETag that was listed. The folder of the cluster is
-// listed as a whole when any of it is needed. The context is for one plan: it does not see later writes. [Notes] ignore it.
+// WithSnapshot returns a context in which the stores of [Buckets.Open] send each request at most once. A listing is reused for
+// all keys that it covers, and an object is downloaded only if the cache lacks its listed ETag. The cluster's folder is listed
+// as a whole as soon as any part of it is needed.
+//
+// Use the context for one plan only, because it does not see later writes. [Notes] ignore the snapshot.
 func WithSnapshot(ctx context.Context, cache durable.SealedCache, cluster string) context.Context {
 	url := folderURL(cluster)
 	return context.WithValue(ctx, snapshotKey{}, &snapshot{cache: cache, listings: []*listing{{url: url, prefix: AddonsFolder}, {url: url, after: AfterBackups}}})
@@ -50,28 +53,31 @@ func WithSnapshot(ctx context.Context, cache durable.SealedCache, cluster string
 
 func folderURL(url string) string { return strings.TrimRight(url, "/") + "/" }
 
-// snapshotOf is nil outside of a plan.
+// snapshotOf returns the context's snapshot, or nil if it has none.
 func snapshotOf(ctx context.Context) *snapshot {
 	s, _ := ctx.Value(snapshotKey{}).(*snapshot)
 	return s
 }
 
-// askOnce sends a request once for each snapshot. Without a snapshot it always does.
-func askOnce[T any](ctx context.Context, request string, ask func() (T, error)) (T, error) {
+// requestOnce calls send at most once per snapshot and request key, and reuses the result. Without a snapshot it always calls
+// send.
+func requestOnce[T any](ctx context.Context, request string, send func() (T, error)) (T, error) {
 	s := snapshotOf(ctx)
 	if s == nil {
-		return ask()
+		return send()
 	}
-	answer, _ := s.answers.LoadOrStore(request, sync.OnceValues(ask))
-	return answer.(func() (T, error))()
+	response, _ := s.responses.LoadOrStore(request, sync.OnceValues(send))
+	return response.(func() (T, error))()
 }
 
-// findListing returns one that covers the range, or nil. With add, it adds one that is missing.
+// findListing returns a listing that covers the requested keys. If there is none, it registers a new one if add is set, and
+// returns nil otherwise.
 func (s *snapshot) findListing(url, prefix, after string, add bool) *listing {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.listings {
-		if l.url == url && strings.HasPrefix(prefix, l.prefix) && (l.after <= after || l.after < prefix) {
+		startsEarlyEnough := l.after <= after || l.after < prefix
+		if l.url == url && strings.HasPrefix(prefix, l.prefix) && startsEarlyEnough {
 			return l
 		}
 	}
@@ -82,12 +88,13 @@ func (s *snapshot) findListing(url, prefix, after string, add bool) *listing {
 	return s.listings[len(s.listings)-1]
 }
 
+// load sends the list request on the first call, and returns the same result on every call.
 func (l *listing) load(ctx context.Context, store Store) ([]Object, error) {
 	l.once.Do(func() { l.objects, l.err = store.Objects(ctx, l.prefix, l.after) })
 	return l.objects, l.err
 }
 
-func (c closed) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
+func (c guardedStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
 	s := snapshotOf(ctx)
 	if s == nil {
 		return c.Store.Objects(ctx, prefix, after)
@@ -96,12 +103,13 @@ func (c closed) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !strings.HasPrefix(o.Key, prefix) || o.Key <= after }), err
 }
 
-func (c closed) Stat(ctx context.Context, key string) (Object, error) {
-	return askOnce(ctx, "stat "+c.url+key, func() (Object, error) { return c.Store.Stat(ctx, key) })
+func (c guardedStore) Stat(ctx context.Context, key string) (Object, error) {
+	return requestOnce(ctx, "stat "+c.url+key, func() (Object, error) { return c.Store.Stat(ctx, key) })
 }
 
-// readListed reads an object that is no secret. The cache answers only for an ETag that this snapshot has listed.
-func (c closed) readListed(ctx context.Context, key string) ([]byte, error) {
+// readListed reads an object that the caller has checked is not a secret. It uses the cache only for the ETag that the
+// context's snapshot has listed, so it never returns an outdated version.
+func (c guardedStore) readListed(ctx context.Context, key string) ([]byte, error) {
 	var covering *listing
 	s := snapshotOf(ctx)
 	if s != nil {
@@ -127,10 +135,10 @@ func (c closed) readListed(ctx context.Context, key string) ([]byte, error) {
 	return data, err
 }
 
-// readWithETag returns no ETag for what is not in a bucket.
+// readWithETag returns the content of an object and its ETag without quotes. The ETag is empty for a local store.
 func readWithETag(ctx context.Context, s Store, key string) (data []byte, etag string, err error) {
-	if m, is := s.(mounted); is {
-		s, key = m.at(key)
+	if m, is := s.(mountedStore); is {
+		s, key = m.resolve(key)
 	}
 	if b, is := s.(bucket); is {
 		data, etag, err = b.Get(ctx, key)

@@ -1,8 +1,8 @@
-// Package kopsstore answers one question: what does a kops state store say of a cluster?
+// Package kopsstore reads kops state stores, and stores Quorate's own documents beside the clusters in them.
 //
-// Start with [Buckets.Open], then [Read] (cluster.go). Objects that hold keys, secrets, tokens or the data of etcd are listed
-// and never opened: the stores of this package refuse. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded],
-// whose only caller is internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
+// Start with [Buckets.Open], then [Read] (cluster.go). The stores of this package list objects that hold keys, secrets, tokens
+// or etcd data, but refuse to read them. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded], whose only caller is
+// internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
 package kopsstore
 
 import (
@@ -31,117 +31,122 @@ import (
 
 // A Store is a tree of named objects.
 type Store interface {
-	// List gives the keys below a folder, sorted; an empty one means all.
+	// List returns the keys under a folder, sorted. An empty folder name means the whole store.
 	List(ctx context.Context, folder string) ([]string, error)
-	// Objects gives what is below a prefix, which is any text that keys begin with, and comes after a key;
-	// sorted by key.
+	// Objects returns the objects whose keys start with prefix and sort after the key after, sorted by key. The prefix need not
+	// end at a slash.
 	Objects(ctx context.Context, prefix, after string) ([]Object, error)
-	// Stat gives one object; that it is not there is [fs.ErrNotExist].
+	// Stat returns the metadata of one object. The error wraps [fs.ErrNotExist] if there is none.
 	Stat(ctx context.Context, key string) (Object, error)
-	// Read refuses with [ErrSecret] what only the cluster itself may open.
+	// Read returns the content of an object. The error wraps [ErrSecret] for private keys, secrets and etcd backups.
 	Read(ctx context.Context, key string) ([]byte, error)
-	// Region is that of the bucket; empty for a local folder.
+	// Region returns the bucket's region, or "" for a local directory.
 	Region() string
 }
 
-// An Object is known without being opened.
+// An Object is the metadata of a stored object.
 type Object struct {
 	Key string
-	// Digest is the MD5 of what is in it, in hexadecimal, where the store tells; other objects may have any text.
+	// Digest is the S3 ETag without quotes. That is usually the content's MD5 in hexadecimal, but may be any text. It is empty
+	// in a local store.
 	Digest string
-	// Changed is when it was written last; zero where the store does not tell.
+	// Changed is the time of the last write. It is zero in a local store.
 	Changed time.Time
-	// Size is in bytes. Only listings tell it.
+	// Size is in bytes. It is set by Objects, but not by Stat.
 	Size int64
 }
 
-// ErrSecret says that an object was not opened.
+// ErrSecret means that a store refused to read an object because it holds secrets.
 var ErrSecret = errors.New("it holds keys or secrets, and is not opened")
 
 // secretFolders are where kops keeps private keys, secrets and the backups of etcd, which hold every secret
 // of the cluster.
 var secretFolders = []string{"/pki/private/", "/secrets/", "/backups/"}
 
-// ClusterSpec is how the one object among the backups of etcd ends that kops writes: how many members there are
-// to be, and of which version.
+// ClusterSpec is the key suffix of the only object that kops writes into an etcd backup store. It holds the desired number of
+// members and their etcd version.
 const ClusterSpec = "/control/etcd-cluster-spec"
 
-// closed is a store that does not open secrets. It uses the snapshot of a context; see [WithSnapshot].
-type closed struct {
+// guardedStore wraps a store and refuses to read secrets. It uses the context's snapshot, if any; see [WithSnapshot].
+type guardedStore struct {
 	Store
 	url string
 }
 
-func (c closed) Read(ctx context.Context, key string) ([]byte, error) {
+func (c guardedStore) Read(ctx context.Context, key string) ([]byte, error) {
+	// nodeupconfig.yaml is in a folder named after its instance group, which may be called "secrets" or "backups".
+	isExempt := strings.HasSuffix(key, ClusterSpec) || path.Base(key) == "nodeupconfig.yaml"
 	for _, folder := range secretFolders {
-		if strings.Contains("/"+path.Clean(key), folder) && !strings.HasSuffix(key, ClusterSpec) && path.Base(key) != "nodeupconfig.yaml" { // a group may have any name
+		if strings.Contains("/"+path.Clean(key), folder) && !isExempt {
 			return nil, fmt.Errorf("read %s: %w", key, ErrSecret)
 		}
 	}
-	return askOnce(ctx, "read "+c.url+key, func() ([]byte, error) { return c.readListed(ctx, key) })
+	return requestOnce(ctx, "read "+c.url+key, func() ([]byte, error) { return c.readListed(ctx, key) })
 }
 
-// DigestOf is the [Object.Digest] of a content: S3's entity tag of an object that was written at once.
+// DigestOf returns the [Object.Digest] that an object with this content has after a single-part upload to S3.
 func DigestOf(data []byte) string {
 	sum := md5.Sum(data) //nolint:gosec // S3's entity tags are MD5
 	return hex.EncodeToString(sum[:])
 }
 
-// ReadPrivateKeyset opens a keyset with its private keys, in the folder of a cluster.
-// Its caller was told by a user that it may.
+// ReadPrivateKeyset reads the named keyset, including its private keys, from a cluster's folder. The caller must have the
+// user's consent.
 func ReadPrivateKeyset(ctx context.Context, s Store, cluster, name string) ([]byte, error) {
-	return opened(s).Read(ctx, path.Join(cluster, "pki/private", name, "keyset.yaml"))
+	return unguardedStore(s).Read(ctx, path.Join(cluster, "pki/private", name, "keyset.yaml"))
 }
 
-// opened is the store that refuses nothing.
-func opened(s Store) Store {
-	if c, ok := s.(closed); ok {
+// unguardedStore returns the store that a [guardedStore] wraps, which also reads secrets.
+func unguardedStore(s Store) Store {
+	if c, ok := s.(guardedStore); ok {
 		return c.Store
 	}
 	return s
 }
 
-// Load makes clients for a region.
+// Load is a function that creates the AWS clients for a region.
 type Load func(ctx context.Context, region string) (awsapi.Clients, error)
 
-// Buckets opens stores, and asks for each bucket only once where it is.
+// Buckets opens stores by URL. It resolves the region of each bucket only once.
 type Buckets struct {
 	region string
 	load   Load
 
-	mu    sync.Mutex
-	homes map[string]*location
+	mu        sync.Mutex
+	locations map[string]*location
 }
 
-// A location has a lock of its own, so that a bucket which does not answer delays no other.
+// A location caches the S3 client for one bucket's region. Each has its own lock, so that an unresponsive bucket does not delay
+// others.
 type location struct {
 	lock   chan struct{}
 	client *s3.Client
 }
 
-// NewBuckets makes no call. The region is that of the cluster, where its bucket most likely is.
+// NewBuckets returns a Buckets without calling AWS. region is the cluster's region, where its bucket most likely is.
 func NewBuckets(region string, load Load) *Buckets {
-	return &Buckets{region: region, load: load, homes: map[string]*location{}}
+	return &Buckets{region: region, load: load, locations: map[string]*location{}}
 }
 
 // Open opens s3://bucket/prefix, file:///folder or a path. The bucket may be in any region.
 func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
-		return closed{folder{os.DirFS(strings.TrimPrefix(url, "file://"))}, folderURL(url)}, nil
+		return guardedStore{localStore{os.DirFS(strings.TrimPrefix(url, "file://"))}, folderURL(url)}, nil
 	}
 	name, prefix, _ := strings.Cut(rest, "/")
-	client, err := b.client(ctx, name)
+	client, err := b.clientFor(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return closed{bucket{client, name, strings.Trim(prefix, "/")}, folderURL(url)}, nil
+	return guardedStore{bucket{client, name, strings.Trim(prefix, "/")}, folderURL(url)}, nil
 }
 
-// Place is the store and the key of a path of the topology. Backups of etcd can be outside of home, the folder of the cluster.
+// Place resolves a path from the topology to a store and a key. A relative path is in home, the cluster's folder. A URL, such
+// as that of an external etcd backup store, is opened with stores.
 func Place(ctx context.Context, stores Opener, home Store, path string) (Store, string, error) {
-	scheme, rest, elsewhere := strings.Cut(path, "://")
-	if !elsewhere {
+	scheme, rest, isURL := strings.Cut(path, "://")
+	if !isURL {
 		return home, path, nil
 	}
 	bucket, key, _ := strings.Cut(rest, "/")
@@ -149,48 +154,50 @@ func Place(ctx context.Context, stores Opener, home Store, path string) (Store, 
 	return store, key, err
 }
 
-func (b *Buckets) client(ctx context.Context, name string) (*s3.Client, error) {
+// clientFor returns an S3 client for the region of the named bucket, which it resolves on first use.
+func (b *Buckets) clientFor(ctx context.Context, name string) (*s3.Client, error) {
 	b.mu.Lock()
-	if b.homes[name] == nil {
-		b.homes[name] = &location{lock: make(chan struct{}, 1)}
+	if b.locations[name] == nil {
+		b.locations[name] = &location{lock: make(chan struct{}, 1)}
 	}
-	at := b.homes[name]
+	entry := b.locations[name]
 	b.mu.Unlock()
 	select {
-	case at.lock <- struct{}{}:
+	case entry.lock <- struct{}{}: // tried on its own first, so that a known bucket can be opened even after ctx has ended
 	default:
-		select { // a known bucket is opened also after ctx has ended
-		case at.lock <- struct{}{}:
+		select {
+		case entry.lock <- struct{}{}:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-	defer func() { <-at.lock }()
-	if at.client != nil {
-		return at.client, nil
+	defer func() { <-entry.lock }()
+	if entry.client != nil {
+		return entry.client, nil
 	}
 	clients, err := b.load(ctx, b.region)
 	if err != nil {
 		return nil, err
 	}
-	home, err := askOnce(ctx, "locate "+name, func() (string, error) { return awsapi.BucketRegion(ctx, clients.S3, name) })
+	region, err := requestOnce(ctx, "locate "+name, func() (string, error) { return awsapi.BucketRegion(ctx, clients.S3, name) })
 	if err != nil {
 		return nil, err
 	}
-	if home != b.region {
-		if clients, err = b.load(ctx, home); err != nil {
+	if region != b.region {
+		if clients, err = b.load(ctx, region); err != nil {
 			return nil, err
 		}
 	}
-	at.client = clients.S3
+	entry.client = clients.S3
 	return clients.S3, nil
 }
 
-type folder struct{ root fs.FS }
+// localStore is a [Store] in a local directory.
+type localStore struct{ root fs.FS }
 
-func (folder) Region() string { return "" }
+func (localStore) Region() string { return "" }
 
-func (f folder) List(_ context.Context, below string) ([]string, error) {
+func (f localStore) List(_ context.Context, below string) ([]string, error) {
 	var keys []string
 	err := fs.WalkDir(f.root, path.Clean("./"+below), func(name string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) && name != "." {
@@ -205,7 +212,7 @@ func (f folder) List(_ context.Context, below string) ([]string, error) {
 	return keys, err
 }
 
-func (f folder) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
+func (f localStore) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
 	keys, err := f.List(ctx, path.Dir(prefix+"x"))
 	var found []Object
 	for _, key := range keys {
@@ -220,13 +227,16 @@ func (f folder) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	return found, err
 }
 
-func (f folder) Stat(_ context.Context, key string) (Object, error) {
+func (f localStore) Stat(_ context.Context, key string) (Object, error) {
 	_, err := fs.Stat(f.root, key)
 	return Object{Key: key}, err
 }
 
-func (f folder) Read(_ context.Context, key string) ([]byte, error) { return fs.ReadFile(f.root, key) }
+func (f localStore) Read(_ context.Context, key string) ([]byte, error) {
+	return fs.ReadFile(f.root, key)
+}
 
+// bucket is a [Store] under a prefix of an S3 bucket.
 type bucket struct {
 	client       *s3.Client
 	name, prefix string
@@ -243,15 +253,15 @@ func (b bucket) List(ctx context.Context, below string) ([]string, error) {
 	return keys, err
 }
 
-// Objects are sorted by S3.
+// Objects relies on S3 to sort the listing by key.
 func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
-	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.key(prefix))}
+	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.fullKey(prefix))}
 	if after != "" {
-		in.StartAfter = aws.String(b.key(after))
+		in.StartAfter = aws.String(b.fullKey(after))
 	}
 	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
 	if err != nil {
-		return nil, b.failed("list", prefix, err)
+		return nil, b.wrapError("list", prefix, err)
 	}
 	var found []Object
 	for _, o := range listed {
@@ -261,16 +271,16 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	return found, nil
 }
 
-// Folders lists the names of the folders directly in a store, with one request for each thousand. A local store has none.
+// Folders returns the names of a store's top-level folders, with one request per thousand. It returns none for a local store.
 func Folders(ctx context.Context, s Store) ([]string, error) {
-	b, isBucket := opened(s).(bucket)
+	b, isBucket := unguardedStore(s).(bucket)
 	if !isBucket {
 		return nil, nil
 	}
-	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.key("")), Delimiter: aws.String("/")}
+	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.fullKey("")), Delimiter: aws.String("/")}
 	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
 	if err != nil {
-		return nil, b.failed("list", "", err)
+		return nil, b.wrapError("list", "", err)
 	}
 	var names []string
 	for _, p := range listed {
@@ -279,26 +289,27 @@ func Folders(ctx context.Context, s Store) ([]string, error) {
 	return names, nil
 }
 
-// key is the name in the bucket; unlike [path.Join] it keeps the slash at the end of a folder.
-func (b bucket) key(name string) string { return strings.TrimPrefix(b.prefix+"/"+name, "/") }
+// fullKey prepends the store's prefix to a key. Unlike [path.Join], it keeps a trailing slash.
+func (b bucket) fullKey(name string) string { return strings.TrimPrefix(b.prefix+"/"+name, "/") }
 
 func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
-	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: aws.String(b.name), Key: aws.String(b.key(key))})
+	out, err := b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: aws.String(b.name), Key: aws.String(b.fullKey(key))})
 	if err != nil {
-		return Object{}, b.failed("list", key, absent(err))
+		return Object{}, b.wrapError("list", key, wrapNotExist(err))
 	}
 	return Object{Key: key, Digest: strings.Trim(aws.ToString(out.ETag), `"`), Changed: aws.ToTime(out.LastModified)}, nil
 }
 
-// absent lets S3's word for what is not there be the usual one. A HEAD has no body, and so a code of its own.
-func absent(err error) error {
+// wrapNotExist makes S3's errors for a missing object match [fs.ErrNotExist]. A HEAD response has no body, so its code is
+// NotFound instead of NoSuchKey.
+func wrapNotExist(err error) error {
 	if code := awsapi.Code(err); code == "NoSuchKey" || code == "NotFound" {
 		return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	}
 	return err
 }
 
-// MaxObject is the size in bytes of the largest object that is read; far above any manifest.
+// MaxObject is the size in bytes of the largest object that is read. It is far above the size of any manifest.
 const MaxObject = 4 << 20
 
 func (b bucket) Read(ctx context.Context, key string) ([]byte, error) {
@@ -306,17 +317,18 @@ func (b bucket) Read(ctx context.Context, key string) ([]byte, error) {
 	return data, err
 }
 
-// Get gives an object with its entity tag.
-func (b bucket) Get(ctx context.Context, key string) (data []byte, tag string, err error) {
-	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(b.name), Key: aws.String(b.key(key))})
+// Get returns the content of an object and its ETag.
+func (b bucket) Get(ctx context.Context, key string) (data []byte, etag string, err error) {
+	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: aws.String(b.name), Key: aws.String(b.fullKey(key))})
 	if err != nil {
-		return nil, "", b.failed("read", key, absent(err))
+		return nil, "", b.wrapError("read", key, wrapNotExist(err))
 	}
 	defer out.Body.Close()
 	data, err = io.ReadAll(http.MaxBytesReader(nil, out.Body, MaxObject))
 	return data, aws.ToString(out.ETag), err
 }
 
-func (b bucket) failed(verb, key string, err error) error {
-	return fmt.Errorf("%s s3://%s/%s: %w", verb, b.name, b.key(key), err)
+// wrapError prefixes an error with the operation and the object's URL.
+func (b bucket) wrapError(verb, key string, err error) error {
+	return fmt.Errorf("%s s3://%s/%s: %w", verb, b.name, b.fullKey(key), err)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Versioning says what a bucket does with the old versions of [Notes].
+// Versioning describes the bucket settings that decide whether old versions of [Notes] are kept.
 type Versioning struct {
 	// Bucket and Prefix locate the folder .quorate.
 	Bucket, Prefix string
@@ -38,7 +38,7 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	}
 	var v Versioning
 	v.Bucket, v.Prefix, _ = strings.Cut(location, "/")
-	client, err := b.client(ctx, v.Bucket)
+	client, err := b.clientFor(ctx, v.Bucket)
 	if err != nil {
 		return Versioning{}, err
 	}
@@ -64,6 +64,7 @@ func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versionin
 	return v, nil
 }
 
+// expiresOldVersions reports whether a lifecycle rule deletes the noncurrent versions of all objects under the prefix.
 func expiresOldVersions(rule s3types.LifecycleRule, prefix string) bool {
 	if rule.Status != s3types.ExpirationStatusEnabled || rule.NoncurrentVersionExpiration == nil {
 		return false
@@ -74,7 +75,8 @@ func expiresOldVersions(rule s3types.LifecycleRule, prefix string) bool {
 	return selectsAll(*rule.Filter, prefix)
 }
 
-// selectsAll reports whether a filter matches all notes under a prefix. They have no tags, and may have any size.
+// selectsAll reports whether a lifecycle filter matches all of Quorate's documents under a prefix. These have no tags, and may
+// have any size.
 func selectsAll(filter s3types.LifecycleRuleFilter, prefix string) bool {
 	if and := filter.And; and != nil {
 		if len(and.Tags) > 0 {

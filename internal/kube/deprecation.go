@@ -29,11 +29,11 @@ const (
 	// https://kubernetes.io/docs/reference/using-api/deprecation-policy/#rest-resources-aka-api-objects
 	deprecationMetric = "apiserver_requested_deprecated_apis"
 	apiServerPort     = 443
-	// maxMetrics is in bytes. The metrics of a large cluster have some tens of megabytes.
-	maxMetrics = 256 << 20
+	// maxMetricsBytes bounds the response of /metrics. In a large cluster it has some tens of megabytes.
+	maxMetricsBytes = 256 << 20
 )
 
-// A DeprecatedAPI is one that clients have requested.
+// A DeprecatedAPI is a deprecated Kubernetes API that clients have requested.
 type DeprecatedAPI struct {
 	// Name is GROUP/VERSION and the resource: "flowcontrol.apiserver.k8s.io/v1beta3 flowschemas".
 	Name string
@@ -41,7 +41,7 @@ type DeprecatedAPI struct {
 	RemovedRelease string
 }
 
-// Deprecations are what the API servers of a cluster report.
+// Deprecations lists the deprecated APIs that a cluster's API servers have served.
 type Deprecations struct {
 	APIs []DeprecatedAPI // sorted by name
 	// Servers counts the API servers whose metrics were read. If that is not all of them, Err says why.
@@ -49,8 +49,8 @@ type Deprecations struct {
 	Err     error
 }
 
-// ReadDeprecations reads the metrics of the API server on each instance, because each counts only its own requests. If no
-// port can be forwarded, it reads those of the one that the load balancer picks.
+// ReadDeprecations reads the metrics of the API server on each instance, because each server counts only its own requests. If
+// no port can be forwarded, it falls back to the one server that the load balancer picks.
 func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
 	found := make([][]DeprecatedAPI, len(instances))
 	failures := make([]error, len(instances))
@@ -65,7 +65,7 @@ func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Depr
 	for i := range instances {
 		if failures[i] == nil {
 			d.APIs = append(d.APIs, found[i]...)
-			d.Servers = d.Servers + 1
+			d.Servers++
 		}
 	}
 	if d.Servers == 0 {
@@ -73,7 +73,8 @@ func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Depr
 		if d.APIs, err = readDeprecations(ctx, p.api); err != nil {
 			return Deprecations{Err: err}
 		}
-		if d.Servers = 1; len(instances) <= 1 {
+		d.Servers = 1
+		if len(instances) <= 1 {
 			d.Err = nil
 		}
 	}
@@ -82,7 +83,8 @@ func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Depr
 	return d
 }
 
-// readDeprecationsOf keeps the cluster's address in the URL, so that the server's certificate is verified as usual.
+// readDeprecationsOf reads the metrics of one instance's API server through a forwarded port. It keeps the cluster's address in
+// the URL, so that the server's certificate is verified as usual.
 func (p Ports) readDeprecationsOf(ctx context.Context, instance string) ([]DeprecatedAPI, error) {
 	config, err := p.Config(ctx)
 	if err != nil {
@@ -103,6 +105,7 @@ func (p Ports) readDeprecationsOf(ctx context.Context, instance string) ([]Depre
 	return readDeprecations(ctx, api)
 }
 
+// readDeprecations reads /metrics from the API server that api connects to, and returns the deprecated APIs in it.
 func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]DeprecatedAPI, error) {
 	metrics, err := api.CoreV1().RESTClient().Get().AbsPath("/metrics").SetHeader("Accept", "text/plain").MaxRetries(0).Stream(ctx)
 	if apierrors.IsForbidden(err) {
@@ -112,10 +115,11 @@ func readDeprecations(ctx context.Context, api kubernetes.Interface) ([]Deprecat
 		return nil, fmt.Errorf("read /metrics: %w", err)
 	}
 	defer metrics.Close()
-	return parseDeprecations(io.LimitReader(metrics, maxMetrics))
+	return parseDeprecations(io.LimitReader(metrics, maxMetricsBytes))
 }
 
-// parseDeprecations parses only the lines of the one metric: all of them would take hundreds of megabytes.
+// parseDeprecations extracts the deprecated APIs from Prometheus text. It parses only the lines of deprecationMetric, because
+// parsing all metrics would take hundreds of megabytes.
 func parseDeprecations(metrics io.Reader) (apis []DeprecatedAPI, err error) {
 	var text bytes.Buffer
 	lines := bufio.NewScanner(metrics)

@@ -1,13 +1,12 @@
-// Package kube answers: what does Kubernetes say of this instance, and may it be drained?
+// Package kube reads nodes and pods from the Kubernetes API, and drains nodes.
 //
-// Start with [Cluster.Nodes]: it tells which node each instance is, and how it is. [Cluster.Drain] takes one step in draining a node,
-// and returns at once with the pods that still run there, and why. It cordons the node, takes it out of load balancers,
-// and evicts through the eviction API, which keeps every PodDisruptionBudget. It never waits: how far a node is can be
-// read from the node and its pods. [Cluster.Rehearse] finds the pods that could never be evicted, before anything
-// starts.
+// Start with [Cluster.Nodes], which returns the node of each instance and its status. [Cluster.Drain] takes one step in
+// draining a node: it cordons the node, excludes it from load balancers, and evicts pods through the eviction API, which
+// respects PodDisruptionBudgets. It never waits, and returns the pods that are left and why. All progress is stored in the node
+// and its pods. [Cluster.Rehearse] finds the pods that would block a drain, before it starts.
 //
-// [Ports] leads to ports that only programs on a control-plane instance itself can reach, and [Cluster.Readiness] asks
-// its API server.
+// [Ports] forwards ports that are reachable only from a control-plane instance itself, and [Cluster.Readiness] checks that
+// instance's API server.
 //
-// kubectl's drain library chooses and evicts the pods. The package knows nothing of AWS.
+// Pods are selected for eviction as by kubectl drain. The package does not depend on AWS.
 package kube

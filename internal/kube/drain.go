@@ -20,11 +20,11 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Progress is how far a node is.
+// Progress describes what a drain is still waiting for.
 type Progress struct {
-	// Leaving are pods that were told to go and have not gone yet, as NAMESPACE/NAME.
+	// Leaving lists the terminating pods, as NAMESPACE/NAME.
 	Leaving []string
-	// Blocked are pods that may not go now.
+	// Blocked lists the pods that cannot be evicted now.
 	Blocked []Blocked
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
@@ -34,7 +34,8 @@ type Progress struct {
 	Endless bool
 }
 
-// Wait says what the drain of an instance waits for. An overdue or endless one is handed to an operator.
+// Wait returns the condition that describes what the drain of an instance waits for. If the drain is overdue or endless, the
+// condition includes a remedy for an operator.
 func (p Progress) Wait(instance, zone string) condition.Condition {
 	if p.Overdue {
 		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy())
@@ -45,6 +46,7 @@ func (p Progress) Wait(instance, zone string) condition.Condition {
 	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", "")
 }
 
+// remedy returns what an operator can do to unblock the drain, or "" if nothing is left.
 func (p Progress) remedy() string {
 	deletePod := func(pod string) string {
 		namespace, name, _ := strings.Cut(pod, "/")
@@ -63,26 +65,28 @@ func (p Progress) remedy() string {
 	return ""
 }
 
-// IsStuck reports that the drain may not end by itself.
+// IsStuck reports whether the drain is overdue or has a blocked pod, so that it might not finish by itself.
 func (p Progress) IsStuck() bool { return p.Overdue || len(p.Blocked) > 0 }
 
 // DrainOptions say what a drain may override. The zero value overrides nothing.
 type DrainOptions struct {
 	// Unmanaged evicts pods that have no controller.
 	Unmanaged bool
-	// DisableEviction deletes pods without asking their budgets, and waits for them as usual.
+	// DisableEviction deletes pods instead of evicting them, which bypasses PodDisruptionBudgets. The drain still waits for
+	// them to terminate.
 	DisableEviction bool
-	// ForceAfter is how long after its start the drain implies both, and waits only [forceGrace] for a pod. Zero is never.
+	// ForceAfter is the time from the start of the drain until it is forced. A forced drain implies Unmanaged and
+	// DisableEviction, and waits at most [forceGrace] for a pod to terminate. Zero means never.
 	ForceAfter time.Duration
 }
 
 // forceGrace is twice the default terminationGracePeriodSeconds.
 const forceGrace = time.Minute
 
-// Empty reports that nothing is left that has to go.
+// Empty reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
 func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
 
-// Sentence says what a node waits for; it is empty if that is nothing.
+// Sentence describes what the drain waits for. It returns "" if the drain is complete.
 func (p Progress) Sentence() string {
 	switch {
 	case p.Balancer != "":
@@ -97,11 +101,11 @@ func (p Progress) Sentence() string {
 	return ""
 }
 
-// Blocked is a pod that may not go now.
+// Blocked is a pod that cannot be evicted now.
 type Blocked struct {
-	// Pod is NAMESPACE/NAME; Owner is KIND/NAME of what would make it again, if anything would.
+	// Pod is NAMESPACE/NAME. Owner is KIND/NAME of the controller that would recreate the pod, or empty if there is none.
 	Pod, Owner string
-	// Reason is a sentence with the way out.
+	// Reason says why the pod cannot be evicted and, if possible, how to fix that.
 	Reason string
 }
 
@@ -113,13 +117,14 @@ func (b Blocked) String() string {
 	return "pod " + b.Pod + owner + ": " + b.Reason
 }
 
-// Drain takes one step in draining a node. It marks the node, so that neither the scheduler nor a load balancer nor the
-// cluster autoscaler counts on it, evicts the pods that may go, and says what is left. It is called again until [Progress.Empty].
+// Drain takes one step in draining a node. It cordons the node, excludes it from load balancers and from the cluster
+// autoscaler's scale-down, evicts the pods that can be evicted, and returns what is left. Call it repeatedly until
+// [Progress.Empty].
 //
-// As with kubectl drain, only the pods that the first call found are evicted: one that tolerates the cordon may return for
-// ever. Pods of DaemonSets and static pods stay, and what is in emptyDir volumes is lost.
+// As with kubectl drain, only the pods that the first call found are evicted, because a pod that tolerates the cordon could be
+// recreated on the node forever. DaemonSet pods and static pods stay. Data in emptyDir volumes is lost.
 func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Progress, error) {
-	if err := c.mark(ctx, &node); err != nil {
+	if err := c.cordon(ctx, &node); err != nil {
 		return Progress{}, err
 	}
 	pods, err := c.listPodsToEvict(ctx, node.Name)
@@ -142,11 +147,11 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 			continue
 		}
 		if pod.DeletionTimestamp != nil {
-			progress.Leaving = append(progress.Leaving, nameOf(pod))
+			progress.Leaving = append(progress.Leaving, namespacedName(pod))
 			continue
 		}
 		var blocked *Blocked
-		err := c.change(ctx, "the eviction of pod "+nameOf(pod), func(ctx context.Context) (err error) {
+		err := c.sendGuarded(ctx, "the eviction of pod "+namespacedName(pod), func(ctx context.Context) (err error) {
 			blocked, err = c.evictPod(ctx, pod, options)
 			return err
 		})
@@ -158,7 +163,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 			progress.Blocked = append(progress.Blocked, *blocked)
 			refused = append(refused, pod)
 		default:
-			progress.Leaving = append(progress.Leaving, nameOf(pod))
+			progress.Leaving = append(progress.Leaving, namespacedName(pod))
 		}
 	}
 	progress.Endless = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
@@ -167,7 +172,8 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	return progress, nil
 }
 
-// canNeverEvict reports that waiting does not help one of the pods. It is false if the budgets cannot be listed.
+// canNeverEvict reports whether any of the pods is blocked permanently: it has no controller, or its PodDisruptionBudget can
+// never allow a disruption. Budgets that cannot be listed count as not blocking.
 func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options DrainOptions) bool {
 	if len(pods) == 0 {
 		return false
@@ -180,18 +186,18 @@ func (c Cluster) canNeverEvict(ctx context.Context, pods []corev1.Pod, options D
 	if err != nil {
 		return false
 	}
-	endless := indexBudgets(slices.DeleteFunc(list.Items, func(b policyv1.PodDisruptionBudget) bool {
-		_, never := blocks(b)
+	permanentBlockers := indexBudgets(slices.DeleteFunc(list.Items, func(b policyv1.PodDisruptionBudget) bool {
+		_, never := budgetBlockReason(b)
 		return !never
 	}))
-	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return len(endless.covering(pod)) > 0 })
+	return slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return len(permanentBlockers.budgetsCovering(pod)) > 0 })
 }
 
-// isAbandoned reports that a terminating pod is no longer waited for. forcedAt is zero unless the drain is forced.
+// isAbandoned reports whether the drain stops waiting for a terminating pod. forcedAt is zero unless the drain is forced.
 func (c Cluster) isAbandoned(pod corev1.Pod, node Node, forcedAt time.Time) bool {
 	graceIsOver := c.now().After(pod.DeletionTimestamp.Time)
 	if forcedAt.IsZero() {
-		return graceIsOver && (!node.Ready || node.Stale) // a dead kubelet never confirms the end
+		return graceIsOver && (!node.Ready || node.Stale) // a dead kubelet never confirms the termination
 	}
 	since := forcedAt
 	if grace := pod.DeletionGracePeriodSeconds; grace != nil {
@@ -201,30 +207,31 @@ func (c Cluster) isAbandoned(pod corev1.Pod, node Node, forcedAt time.Time) bool
 	return graceIsOver || c.now().Sub(since) > forceGrace
 }
 
-// keepFirstListed drops the pods that came after the first listing of this drain, which it records on the node.
+// keepFirstListed filters out the pods that arrived after the drain first listed the node's pods. On the first call it records
+// the pods in an annotation of the node.
 func (c Cluster) keepFirstListed(ctx context.Context, node Node, pods []corev1.Pod) ([]corev1.Pod, error) {
-	if node.listed != nil {
-		return slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !slices.Contains(node.listed, hashPod(pod)) }), nil
+	if node.podsToEvict != nil {
+		return slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !slices.Contains(node.podsToEvict, hashPod(pod)) }), nil
 	}
 	var hashes []string
 	for _, pod := range pods {
 		hashes = append(hashes, hashPod(pod))
 	}
-	if err := c.patch(ctx, node, map[string]any{drainingPods: strings.Join(hashes, ",")}, "", true); err != nil {
+	if err := c.patchNode(ctx, node, map[string]any{drainingPodsAnnotation: strings.Join(hashes, ",")}, "", true); err != nil {
 		return nil, fmt.Errorf("record the pods of node %s: %w", node.Name, err)
 	}
 	return pods, nil
 }
 
-// hashPod tells a pod from a successor of the same name, in few enough bytes for an annotation.
+// hashPod returns a hash that distinguishes a pod from a later pod with the same name, and is short enough for an annotation.
 func hashPod(pod corev1.Pod) string {
-	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(nameOf(pod)+" "+string(pod.UID))))
+	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(namespacedName(pod)+" "+string(pod.UID))))
 }
 
-// listPodsToEvict selects the pods that kubectl drain does. Its library is not used: it would link kustomize and its
-// loader of Go plugins into the service.
+// listPodsToEvict returns the pods on a node that kubectl drain would evict. It does not use kubectl's drain library, which
+// would link kustomize and its Go plugin loader into the service.
 func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev1.Pod, _ error) {
-	options := metav1.ListOptions{Limit: nodePage, FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String()}
+	options := metav1.ListOptions{Limit: listPageSize, FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String()}
 	for {
 		page, err := c.api.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
 		if err != nil {
@@ -245,13 +252,13 @@ func (c Cluster) listPodsToEvict(ctx context.Context, node string) (pods []corev
 	}
 }
 
-// staysOnNode is true for a static pod, and for a running pod of a DaemonSet that still exists.
+// staysOnNode reports whether a drain skips the pod: it is a static pod, or an unfinished pod of a DaemonSet that still exists.
 func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) {
 	if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return true, nil
 	}
 	owner := metav1.GetControllerOf(&pod)
-	if owner == nil || finished(pod) {
+	if owner == nil || isFinished(pod) {
 		return false, nil
 	}
 	if owner.APIVersion != "apps/v1" || owner.Kind != "DaemonSet" {
@@ -264,59 +271,63 @@ func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) 
 	return true, err
 }
 
-// Cordon is the first part of [Cluster.Drain]. It evicts nothing.
-func (c Cluster) Cordon(ctx context.Context, node Node) error { return c.mark(ctx, &node) }
+// Cordon marks the node as [Cluster.Drain] does, but evicts nothing.
+func (c Cluster) Cordon(ctx context.Context, node Node) error { return c.cordon(ctx, &node) }
 
-// mark writes what tells others that the node is going, unless it is written already. The time is
-// written once: it is when draining began.
-func (c Cluster) mark(ctx context.Context, node *Node) error {
+// cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down, and updates *node to
+// match. It does nothing if the drain has cordoned the node already. The drain's start time is recorded only once.
+func (c Cluster) cordon(ctx context.Context, node *Node) error {
 	if !node.Draining.IsZero() && !node.Schedulable {
 		return nil
 	}
 	if node.Draining.IsZero() {
 		node.Draining = c.now().UTC().Truncate(time.Second)
 	}
-	annotations := map[string]any{drainingSince: node.Draining.Format(time.RFC3339), scaleDownDisabled: "true", drainingPods: nil}
-	node.listed = nil // any pod may have come while it was schedulable
-	if node.preset != "" {
-		annotations[drainingPreset] = node.preset
+	annotations := map[string]any{drainingSinceAnnotation: node.Draining.Format(time.RFC3339), scaleDownDisabledAnnotation: "true", drainingPodsAnnotation: nil}
+	node.podsToEvict = nil // new pods may have arrived while the node was schedulable
+	if node.priorCordon != "" {
+		annotations[priorCordonAnnotation] = node.priorCordon
 	}
-	if err := c.patch(ctx, *node, annotations, "", true); err != nil {
+	if err := c.patchNode(ctx, *node, annotations, "", true); err != nil {
 		return fmt.Errorf("cordon node %s: %w", node.Name, err)
 	}
 	node.Schedulable = false
 	return nil
 }
 
-// SetAside gives a node that could not be drained back to the scheduler for now, and remembers on it
-// that it was tried.
+// SetAside uncordons a node that could not be drained, and annotates it so that its drain is retried after the other nodes.
 func (c Cluster) SetAside(ctx context.Context, node Node) error {
-	return c.giveBack(ctx, node, c.now().UTC().Format(time.RFC3339))
+	return c.uncordon(ctx, node, c.now().UTC().Format(time.RFC3339))
 }
 
-// Release takes back what [Cluster.Drain] wrote on a node that is to stay. A cordon that was there before the drain stays.
+// Release undoes the cordon of [Cluster.Drain] on a node that stays in the cluster. It keeps a cordon that existed before the
+// drain.
 func (c Cluster) Release(ctx context.Context, node Node) error {
 	if node.Draining.IsZero() && !node.SetAside {
 		return nil // a cordon that Quorate did not set stays
 	}
-	return c.giveBack(ctx, node, nil)
+	return c.uncordon(ctx, node, nil)
 }
 
-func (c Cluster) giveBack(ctx context.Context, node Node, setAside any) error {
-	annotations := map[string]any{drainingSince: nil, drainingPreset: nil, drainingPods: nil, drainingSetAside: setAside}
-	if !node.hadBeforeDrain(scaleDownDisabled) {
-		annotations[scaleDownDisabled] = nil
+// uncordon removes the drain's marks from the node, except those that it had before the drain. setAside is the new value of
+// setAsideAnnotation, or nil to remove it.
+func (c Cluster) uncordon(ctx context.Context, node Node, setAside any) error {
+	annotations := map[string]any{drainingSinceAnnotation: nil, priorCordonAnnotation: nil, drainingPodsAnnotation: nil, setAsideAnnotation: setAside}
+	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {
+		annotations[scaleDownDisabledAnnotation] = nil
 	}
-	if err := c.patch(ctx, node, annotations, nil, node.hadBeforeDrain(unschedulable)); err != nil {
+	if err := c.patchNode(ctx, node, annotations, nil, node.hadBeforeDrain(unschedulable)); err != nil {
 		return fmt.Errorf("uncordon node %s: %w", node.Name, err)
 	}
 	return nil
 }
 
-func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]any, excluded any, cordoned bool) error {
+// patchNode sets the node's annotations, its label for exclusion from load balancers, and spec.unschedulable. A nil value
+// removes an annotation or the label. The label is left alone if the node had it before the drain.
+func (c Cluster) patchNode(ctx context.Context, node Node, annotations map[string]any, excludeLabelValue any, cordoned bool) error {
 	labels := map[string]any{}
 	if !node.hadBeforeDrain(corev1.LabelNodeExcludeBalancers) {
-		labels[corev1.LabelNodeExcludeBalancers] = excluded
+		labels[corev1.LabelNodeExcludeBalancers] = excludeLabelValue
 	}
 	body, err := json.Marshal(map[string]any{
 		"metadata": map[string]any{"annotations": annotations, "labels": labels},
@@ -325,20 +336,21 @@ func (c Cluster) patch(ctx context.Context, node Node, annotations map[string]an
 	if err != nil {
 		return err
 	}
-	return c.change(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
+	return c.sendGuarded(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
 		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err
 	})
 }
 
-// evictPod asks one pod to go, and says what keeps it if it may not.
+// evictPod evicts one pod, or deletes it if eviction is disabled. It returns a non-nil Blocked if the pod cannot be evicted
+// now.
 func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOptions) (*Blocked, error) {
-	name := nameOf(pod)
+	name := namespacedName(pod)
 	switch {
-	case metav1.GetControllerOf(&pod) == nil && !options.Unmanaged && !finished(pod):
+	case metav1.GetControllerOf(&pod) == nil && !options.Unmanaged && !isFinished(pod):
 		return &Blocked{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
 	case options.DisableEviction:
-		return nil, gone(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
+		return nil, ignoreNotFound(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
 	}
 	eviction := &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name}}
 	err := c.api.PolicyV1().Evictions(pod.Namespace).Evict(ctx, eviction)
@@ -351,25 +363,27 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 	case apierrors.IsInternalError(err):
 		return &Blocked{Pod: name, Reason: "Kubernetes refuses to evict it: " + err.Error()}, nil
 	case apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
-		return nil, nil // it goes with its namespace
+		return nil, nil // the pod is being deleted with its namespace
 	}
-	return nil, gone(err, "evict pod "+name)
+	return nil, ignoreNotFound(err, "evict pod "+name)
 }
 
-func gone(err error, what string) error {
+// ignoreNotFound returns nil if err is nil or a NotFound error. It prefixes any other error with the operation.
+func ignoreNotFound(err error, operation string) error {
 	if err == nil || apierrors.IsNotFound(err) {
 		return nil
 	}
-	return fmt.Errorf("%s: %w", what, err)
+	return fmt.Errorf("%s: %w", operation, err)
 }
 
-func finished(pod corev1.Pod) bool {
+func isFinished(pod corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
 }
 
-func nameOf(pod corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
+func namespacedName(pod corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
 
-// ownerOf names what users know: the Deployment rather than its ReplicaSet.
+// ownerOf returns KIND/NAME of the pod's controller, or "" if it has none. It resolves a ReplicaSet to its Deployment, which is
+// the object that users manage.
 func (c Cluster) ownerOf(ctx context.Context, pod corev1.Pod) string {
 	owner := metav1.GetControllerOf(&pod)
 	if owner == nil {

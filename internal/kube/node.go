@@ -23,12 +23,12 @@ type Cluster struct {
 	now   func() time.Time
 	guard func(ctx context.Context, operation string) error // nil allows everything
 	until func() time.Time
-	// pageTimeout bounds each request for nodes, and timedOut is when one last ran into it.
+	// pageTimeout bounds each request that lists nodes. timedOut is when such a request last timed out.
 	pageTimeout time.Duration
 	timedOut    *atomic.Pointer[time.Time]
 }
 
-// New makes no call. A nil clock is the computer's.
+// New returns a Cluster without calling the API server. If now is nil, it uses [time.Now].
 func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	if now == nil {
 		now = time.Now
@@ -36,17 +36,18 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	return Cluster{api: api, now: now, pageTimeout: nodePageTimeout, timedOut: new(atomic.Pointer[time.Time])}
 }
 
-// Guarded asks guard before each request that changes a node or removes a pod. After an error the request is not sent. It is
-// given up at the moment that until names. The guard must not call the API server: it also runs while a request is written.
+// Guarded returns a copy of c that calls guard before each request that changes a node or removes a pod. If guard returns an
+// error, the request is not sent. The request is canceled at the time that until returns. guard must not call the API server,
+// because it also runs while a request is being written.
 func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
 	c.guard = guard
 	c.until = until
 	return c
 }
 
-// change sends one such request. It asks the guard again before the body goes to the socket: client-go retries by itself, and
-// a process that was stopped goes on before its timers fire.
-func (c Cluster) change(ctx context.Context, operation string, send func(context.Context) error) error {
+// sendGuarded sends one mutating request if the guard allows it. It checks the guard again just before the body is written to
+// the socket, because client-go retries by itself, and a suspended process resumes before its timers fire.
+func (c Cluster) sendGuarded(ctx context.Context, operation string, send func(context.Context) error) error {
 	if c.guard == nil {
 		return send(ctx)
 	}
@@ -66,7 +67,7 @@ func (c Cluster) change(ctx context.Context, operation string, send func(context
 	}))
 }
 
-// Node is what Kubernetes knows of an instance.
+// Node is the status of the Kubernetes node that runs on an EC2 instance.
 type Node struct {
 	Name string
 	// Instance is the EC2 instance id, the last part of the node's provider id.
@@ -77,66 +78,66 @@ type Node struct {
 	WasReady bool
 	// Deleting is set for a node that an autoscaler or a termination handler is about to remove.
 	Deleting bool
-	// Since is when it became ready, or stopped being so; zero if its kubelet never reported.
+	// Since is when the node's Ready condition last changed. It is zero if the kubelet never reported.
 	Since time.Time
 	// Reason says why a node is not ready.
 	Reason string
 	// Schedulable is false for a cordoned node.
 	Schedulable bool
-	// Version is the kubelet's.
+	// Version is the kubelet's version.
 	Version string
 	// Draining is when Quorate began to drain the node; zero if it did not.
 	Draining time.Time
-	// SetAside means that it could not be drained, and waits until others are done.
+	// SetAside is set if the node could not be drained, and is retried after the other nodes.
 	SetAside bool
-	// Marked asks for replacement, by kops's annotation.
+	// Marked is set if the node has the annotation kops.k8s.io/needs-update, which requests its replacement.
 	Marked bool
 	// Tainted is set while the node has the taint of [Cluster.SetTaint].
 	Tainted bool
-	// Stale is set by the caller for a node from before a restore of etcd. Revisions start over then, so its kubelet may be watching
-	// from one that lies far ahead: it reports that it is ready, and neither starts nor stops a pod.
+	// Stale is set by the caller for a node that predates a restore of etcd. A restore resets revisions, so the kubelet may be
+	// watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
 	Stale bool
 	// Surplus is set by the caller for a node that is removed without a successor in its group.
 	Surplus bool
-	// Labels and Taints are all that the node has. Callers must not change them.
+	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string
 	Taints []corev1.Taint
 
-	// preset lists the parts of a cordon that others had set before the drain, separated by commas.
-	preset string
-	// listed are the hashes of the pods that the drain evicts; nil until it has listed them.
-	listed []string
+	// priorCordon lists the parts of a cordon (see [cordonParts]) that the node had before the drain, separated by commas.
+	priorCordon string
+	// podsToEvict has the hashes of the pods that the drain evicts. It is nil until the drain has listed them.
+	podsToEvict []string
 }
 
-// annotations of nodes. The first four are ours; the next is the cluster autoscaler's; the last is kops's.
+// Annotations of nodes.
 const (
-	drainingSince     = "quorate.dev/draining-since"
-	drainingSetAside  = "quorate.dev/drain-set-aside"
-	drainingPreset    = "quorate.dev/set-before-drain"
-	drainingPods      = "quorate.dev/draining-pods"
-	scaleDownDisabled = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
-	needsUpdate       = "kops.k8s.io/needs-update"
+	drainingSinceAnnotation     = "quorate.dev/draining-since"
+	setAsideAnnotation          = "quorate.dev/drain-set-aside"
+	priorCordonAnnotation       = "quorate.dev/set-before-drain"
+	drainingPodsAnnotation      = "quorate.dev/draining-pods"
+	scaleDownDisabledAnnotation = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
+	needsUpdateAnnotation       = "kops.k8s.io/needs-update"
 )
 
-// nodePage bounds the answers of the API server; it is kubectl's default.
-const nodePage = 500
+// listPageSize is the number of objects per page of a list request. It is kubectl's default.
+const listPageSize = 500
 
-// Nodes lists the nodes by the id of their instance. Nodes without an instance, such as virtual ones, are left out. Two
-// nodes with the same instance are an error, for it is unclear which of them is meant.
+// Nodes returns the nodes by EC2 instance ID. It skips nodes without an instance, such as virtual nodes. Two nodes with the
+// same instance ID are an error.
 func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 	nodes := map[string]Node{}
-	options := metav1.ListOptions{Limit: nodePage}
+	options := metav1.ListOptions{Limit: listPageSize}
 	for {
 		page, err := c.listNodes(ctx, options)
 		if err != nil {
 			return nil, fmt.Errorf("list nodes: %w", err)
 		}
 		for _, n := range page.Items {
-			node := nodeOf(n)
+			node := convertNode(n)
 			if node.Instance == "" {
 				continue
 			}
-			if other, twice := nodes[node.Instance]; twice {
+			if other, duplicate := nodes[node.Instance]; duplicate {
 				return nil, fmt.Errorf("nodes %s and %s both say that they are instance %s; delete the one that is not", other.Name, node.Name, node.Instance)
 			}
 			nodes[node.Instance] = node
@@ -148,15 +149,17 @@ func (c Cluster) Nodes(ctx context.Context) (map[string]Node, error) {
 	}
 }
 
-// An API server without etcd accepts a request and lets it hang. Every stage of a reconcile lists the nodes, so only the first waits
-// for that. Otherwise they would use up the time that the calls to AWS need, and AWS would get the blame.
+// An API server that has lost etcd accepts requests and lets them hang. Every stage of a reconcile lists the nodes, so after
+// one timeout further requests fail immediately for hungAPIRetryDelay. Otherwise they would use up the reconcile's time, and
+// the AWS calls would time out and be reported as the cause.
 const (
-	nodePageTimeout = 15 * time.Second
-	retryHungAPI    = time.Minute
+	nodePageTimeout   = 15 * time.Second
+	hungAPIRetryDelay = time.Minute
 )
 
+// listNodes returns one page of nodes. It fails without a request if one has timed out within hungAPIRetryDelay.
 func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*corev1.NodeList, error) {
-	if at := c.timedOut.Load(); at == nil || time.Since(*at) > retryHungAPI {
+	if at := c.timedOut.Load(); at == nil || time.Since(*at) > hungAPIRetryDelay {
 		limited, cancel := context.WithTimeout(ctx, c.pageTimeout)
 		defer cancel()
 		page, err := c.api.CoreV1().Nodes().List(limited, options)
@@ -168,15 +171,16 @@ func (c Cluster) listNodes(ctx context.Context, options metav1.ListOptions) (*co
 	return nil, fmt.Errorf("the Kubernetes API did not answer within %s", printable.Duration(c.pageTimeout))
 }
 
-func nodeOf(n corev1.Node) Node {
+// convertNode extracts a [Node] from the API object.
+func convertNode(n corev1.Node) Node {
 	node := Node{
-		Name: n.Name, Instance: instanceOf(n.Spec.ProviderID), Schedulable: !n.Spec.Unschedulable,
+		Name: n.Name, Instance: parseInstanceID(n.Spec.ProviderID), Schedulable: !n.Spec.Unschedulable,
 		Version: n.Status.NodeInfo.KubeletVersion, Reason: "its kubelet has not reported yet", Labels: n.Labels, Taints: n.Spec.Taints,
 	}
 	for _, condition := range n.Status.Conditions {
 		if condition.Type == corev1.NodeReady {
 			node.Ready = condition.Status == corev1.ConditionTrue
-			node.Reason = notReady(condition)
+			node.Reason = notReadyReason(condition)
 			node.Since = condition.LastTransitionTime.Time
 			node.WasReady = !node.Ready && node.Since.Sub(n.CreationTimestamp.Time) > registrationTime
 		}
@@ -187,22 +191,26 @@ func nodeOf(n corev1.Node) Node {
 	}
 	node.Deleting = n.DeletionTimestamp != nil || slices.ContainsFunc(n.Spec.Taints, isRemovalTaint)
 	node.Tainted = slices.ContainsFunc(n.Spec.Taints, isUpdateTaint)
-	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSince])
-	if hashes, has := n.Annotations[drainingPods]; has {
-		node.listed = strings.Split(hashes, ",")
+	node.Draining, _ = time.Parse(time.RFC3339, n.Annotations[drainingSinceAnnotation])
+	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
+		node.podsToEvict = strings.Split(hashes, ",")
 	}
-	node.SetAside = n.Annotations[drainingSetAside] != ""
-	_, node.Marked = n.Annotations[needsUpdate]
-	if node.preset = n.Annotations[drainingPreset]; node.Draining.IsZero() {
-		node.preset = cordonParts(n)
+	node.SetAside = n.Annotations[setAsideAnnotation] != ""
+	_, node.Marked = n.Annotations[needsUpdateAnnotation]
+	node.priorCordon = n.Annotations[priorCordonAnnotation]
+	if node.Draining.IsZero() {
+		node.priorCordon = cordonParts(n)
 	}
 	return node
 }
 
-// registrationTime allows for clock skew. A kubelet registers its node as not ready, so a later transition left Ready.
+// registrationTime is how long after a node's creation a change of its Ready condition still counts as part of registration,
+// allowing for clock skew. A kubelet registers its node as not ready. A later change to not ready means that the node was
+// ready.
 const registrationTime = 5 * time.Second
 
-// isRemovalTaint knows those of the cluster autoscaler, Karpenter and aws-node-termination-handler.
+// isRemovalTaint reports whether the cluster autoscaler, Karpenter or aws-node-termination-handler set the taint to announce
+// the node's removal.
 func isRemovalTaint(t corev1.Taint) bool {
 	switch t.Key {
 	case "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted":
@@ -215,10 +223,11 @@ func isNetworkUnavailable(c corev1.NodeCondition) bool {
 	return c.Type == corev1.NodeNetworkUnavailable && c.Status == corev1.ConditionTrue
 }
 
-// unschedulable names the part of a cordon that is in the node's spec. The other two are named by their keys.
+// unschedulable is the name of spec.unschedulable in [cordonParts]. The label and the annotation are named by their keys.
 const unschedulable = "unschedulable"
 
-// cordonParts lists the parts of a cordon that the node has.
+// cordonParts returns which of the three parts of a cordon the node has, separated by commas: spec.unschedulable, the label
+// that excludes it from load balancers, and the annotation that disables scale-down.
 func cordonParts(n corev1.Node) string {
 	var parts []string
 	if n.Spec.Unschedulable {
@@ -227,17 +236,19 @@ func cordonParts(n corev1.Node) string {
 	if _, set := n.Labels[corev1.LabelNodeExcludeBalancers]; set {
 		parts = append(parts, corev1.LabelNodeExcludeBalancers)
 	}
-	if n.Annotations[scaleDownDisabled] == "true" {
-		parts = append(parts, scaleDownDisabled)
+	if n.Annotations[scaleDownDisabledAnnotation] == "true" {
+		parts = append(parts, scaleDownDisabledAnnotation)
 	}
 	return strings.Join(parts, ",")
 }
 
+// hadBeforeDrain reports whether the node had this part of a cordon before Quorate began to drain it.
 func (n Node) hadBeforeDrain(part string) bool {
-	return slices.Contains(strings.Split(n.preset, ","), part)
+	return slices.Contains(strings.Split(n.priorCordon, ","), part)
 }
 
-func notReady(c corev1.NodeCondition) string {
+// notReadyReason explains a node's Ready condition, or returns "" if the node is ready.
+func notReadyReason(c corev1.NodeCondition) string {
 	switch c.Status {
 	case corev1.ConditionTrue:
 		return ""
@@ -248,8 +259,9 @@ func notReady(c corev1.NodeCondition) string {
 	return "its kubelet says " + strings.TrimSpace(c.Reason+" "+c.Message)
 }
 
-// instanceOf reads aws:///us-east-1a/i-0123456789abcdef0.
-func instanceOf(providerID string) string {
+// parseInstanceID returns the instance ID in a provider ID such as aws:///us-east-1a/i-0123456789abcdef0. It returns "" for
+// other providers.
+func parseInstanceID(providerID string) string {
 	if !strings.HasPrefix(providerID, "aws:") {
 		return ""
 	}

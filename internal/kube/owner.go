@@ -10,8 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Owners names the controllers that make these pods again, as KIND/NAME, sorted, each once. The pods are given as
-// NAMESPACE/NAME; those that are gone, or that no controller makes, have none.
+// Owners returns the controllers of the pods as KIND/NAME, sorted and without duplicates. The pods are given as NAMESPACE/NAME.
+// Pods that no longer exist or have no controller are skipped.
 func (c Cluster) Owners(ctx context.Context, pods []string) ([]string, error) {
 	var owners []string
 	for _, name := range pods {

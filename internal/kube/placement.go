@@ -36,7 +36,8 @@ func (p Placement) Rejects(node Node) string {
 	return ""
 }
 
-// isStateTaint is true for the taints of Kubernetes, the cluster autoscaler and the node termination handler.
+// isStateTaint reports whether the taint reflects a node's temporary state. Kubernetes, the cluster autoscaler and the node
+// termination handler set such taints.
 func isStateTaint(t corev1.Taint) bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasSuffix(t.Key, "ClusterAutoscaler") || strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
@@ -46,7 +47,7 @@ var locationLabels = []string{
 	corev1.LabelHostname, corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.k8s.aws/zone-id", "topology.ebs.csi.aws.com/zone",
 }
 
-// InPlaceOf returns the node as it would be with the name and in the zone of another.
+// InPlaceOf returns a copy of the node that has the name, and the host name and zone labels, of another node.
 func (n Node) InPlaceOf(other Node) Node {
 	labels := map[string]string{}
 	maps.Copy(labels, n.Labels)

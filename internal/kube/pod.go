@@ -14,7 +14,7 @@ import (
 	"k8s.io/kubectl/pkg/util/podutils"
 )
 
-// A Pod is what health checks need to know of one.
+// A Pod is the part of a Kubernetes pod that health checks need.
 type Pod struct {
 	// Name is NAMESPACE/NAME. Node is empty until the pod is scheduled.
 	Name, Node string
@@ -42,32 +42,32 @@ type Pod struct {
 	Placement Placement
 }
 
-// Namespace is the first part of the pod's name.
+// Namespace returns the pod's namespace.
 func (p Pod) Namespace() string {
 	namespace, _, _ := strings.Cut(p.Name, "/")
 	return namespace
 }
 
-// IsCrashing tells a pod that fails from one that has not started yet.
+// IsCrashing reports whether the pod keeps crashing, as opposed to not having started yet.
 func (p Pod) IsCrashing() bool { return p.Restarting || p.State == "CrashLoopBackOff" }
 
-// Components run as static pods on every control-plane node.
+// Components are the Kubernetes components that run as static pods on every control-plane node.
 var Components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-// Pods lists the pods of all namespaces, 500 in a request, sorted by name.
+// Pods returns the pods of all namespaces, sorted by name. It lists them in pages of 500.
 func (c Cluster) Pods(ctx context.Context) ([]Pod, error) { return c.PodsIn(ctx, metav1.NamespaceAll) }
 
-// PodsIn is [Cluster.Pods] for one namespace.
+// PodsIn returns the pods of one namespace, sorted by name.
 func (c Cluster) PodsIn(ctx context.Context, namespace string) ([]Pod, error) {
 	var pods []Pod
-	options := metav1.ListOptions{Limit: nodePage}
+	options := metav1.ListOptions{Limit: listPageSize}
 	for {
 		page, err := c.api.CoreV1().Pods(namespace).List(ctx, options)
 		if err != nil {
 			return nil, fmt.Errorf("list pods: %w", err)
 		}
 		for _, pod := range page.Items {
-			pods = append(pods, podOf(pod, c.now()))
+			pods = append(pods, convertPod(pod, c.now()))
 		}
 		if options.Continue = page.Continue; page.Continue == "" {
 			slices.SortFunc(pods, func(a, b Pod) int { return strings.Compare(a.Name, b.Name) })
@@ -76,9 +76,10 @@ func (c Cluster) PodsIn(ctx context.Context, namespace string) ([]Pod, error) {
 	}
 }
 
-func podOf(pod corev1.Pod, now time.Time) Pod {
+// convertPod extracts a [Pod] from the API object.
+func convertPod(pod corev1.Pod, now time.Time) Pod {
 	p := Pod{
-		Name: nameOf(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
+		Name: namespacedName(pod), Node: pod.Spec.NodeName, Created: pod.CreationTimestamp.Time, Restarting: isRestarting(pod, now),
 		Critical: pod.Spec.PriorityClassName == "system-cluster-critical" || pod.Spec.PriorityClassName == "system-node-critical",
 		Ready:    pod.DeletionTimestamp == nil && podutils.IsPodReady(&pod),
 	}
@@ -104,7 +105,8 @@ func podOf(pod corev1.Pod, now time.Time) Pod {
 		p.Workload = id(owner.Kind, owner.Name)
 		p.PerNode = owner.Kind == "DaemonSet"
 	case owner.Kind == "ReplicaSet" && hash != "":
-		p.Workload, p.Controller = id("Deployment", strings.TrimSuffix(owner.Name, "-"+hash)), id(owner.Kind, owner.Name)
+		p.Workload = id("Deployment", strings.TrimSuffix(owner.Name, "-"+hash))
+		p.Controller = id(owner.Kind, owner.Name)
 	default:
 		p.Workload = id(owner.Kind, owner.Name)
 		p.Controller = p.Workload
@@ -119,6 +121,7 @@ func podOf(pod corev1.Pod, now time.Time) Pod {
 // "Pod Lifecycle").
 const backOffReset = 10 * time.Minute
 
+// isRestarting reports whether a container has restarted at least three times, and last exited within backOffReset.
 func isRestarting(pod corev1.Pod, now time.Time) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		last := c.LastTerminationState.Terminated
@@ -126,12 +129,13 @@ func isRestarting(pod corev1.Pod, now time.Time) bool {
 	})
 }
 
-// shortRun is the longest run that suggests a crash loop. Twice that is within the least quorate.dev/ready-within, so a single
-// crash cannot halt a rollout.
+// shortRun is the longest container run that suggests a crash loop. Twice this time is within the minimum of
+// quorate.dev/ready-within, so a single crash cannot halt a rollout.
 const shortRun = 2 * time.Minute
 
-// describeRecentCrash describes a container that failed after a short run, until it has run twice as long again. Without a readiness
-// probe, a container that crashes after a minute is ready for that minute, which is enough to be validated.
+// describeRecentCrash describes a container that failed after a short run and has not yet run twice as long since its restart.
+// It returns "" if there is none. Without a readiness probe, a container that crashes after a minute is ready for that minute,
+// which would be enough for validation to succeed.
 func describeRecentCrash(pod corev1.Pod, now time.Time) string {
 	for _, c := range pod.Status.ContainerStatuses {
 		last := c.LastTerminationState.Terminated
@@ -146,6 +150,7 @@ func describeRecentCrash(pod corev1.Pod, now time.Time) string {
 	return ""
 }
 
+// diagnosePod returns [Pod.Problem] and [Pod.State]. Both are empty if the pod is healthy, has completed or is terminating.
 func diagnosePod(pod corev1.Pod) (problem, state string) {
 	if pod.DeletionTimestamp != nil {
 		return "", ""
@@ -171,7 +176,8 @@ func diagnosePod(pod corev1.Pod) (problem, state string) {
 	}
 }
 
-// unreadyContainers lists them with their states. state is the first of these.
+// unreadyContainers lists the containers that are not ready, as in "dns (CrashLoopBackOff), sidecar". state is the first reason
+// in the list.
 func unreadyContainers(pod corev1.Pod) (list, state string) {
 	var names []string
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
@@ -193,6 +199,7 @@ func unreadyContainers(pod corev1.Pod) (list, state string) {
 	return strings.Join(names, ", "), state
 }
 
+// schedulerMessage returns why the scheduler cannot place the pod, or "" if it has reported no problem.
 func schedulerMessage(pod corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {

@@ -21,7 +21,7 @@ func TestAPodBetweenTwoCrashesIsNotReady(t *testing.T) {
 		"it exited without an error":       {0, time.Minute, time.Second, ""},
 	} {
 		started := now.Add(-c.thisRun)
-		got := podOf(corev1.Pod{Status: corev1.PodStatus{
+		got := convertPod(corev1.Pod{Status: corev1.PodStatus{
 			Phase: corev1.PodRunning, Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 			ContainerStatuses: []corev1.ContainerStatus{{
 				Name: "agent", Ready: true, RestartCount: 1,

@@ -11,44 +11,44 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Readiness is what the API server of one node says of itself. It uses the members of etcd on its own instance,
-// so it is ready only if they serve, main and events, and have a majority.
+// Readiness is the result of /readyz on one node's API server. An API server uses the etcd members on its own instance, so it
+// is ready only if both of them, main and events, serve requests and have quorum.
 type Readiness struct {
-	// Known is false if no API server could tell.
+	// Known is false if the check could not be made.
 	Known, Ready bool
-	// Reason says why it is not ready, or not known.
+	// Reason says why the API server is not ready, or why its readiness is unknown.
 	Reason string
 }
 
-// healthcheckPort is where kops has every API server's health asked for without a certificate.
+// healthcheckPort is the port of kops's kube-apiserver-healthcheck sidecar, which needs no client certificate.
 const healthcheckPort = "3990"
 
-// healthcheckUser asks the API server behind that port. It is refused for the first seconds, until the server has read
-// the roles of the cluster: such an answer is not about us.
+// healthcheckUser is the user as which the sidecar calls its API server. The server denies this user for the first seconds,
+// until it has loaded the RBAC roles. That denial does not mean that Quorate lacks a permission.
 const healthcheckUser = "kube-apiserver-healthcheck"
 
-// Readiness asks the API server of a node through any API server that answers. If that one cannot reach it, it counts
-// as not ready: the two are in the same network.
+// Readiness checks the API server of a node, through the pod proxy of any reachable API server. If the proxy cannot reach the
+// node, the node's server counts as not ready, because both are in the same network.
 func (c Cluster) Readiness(ctx context.Context, node string) Readiness {
-	said, err := c.api.CoreV1().Pods(metav1.NamespaceSystem).ProxyGet("", "kube-apiserver-"+node, healthcheckPort, "readyz", nil).DoRaw(ctx)
+	body, err := c.api.CoreV1().Pods(metav1.NamespaceSystem).ProxyGet("", "kube-apiserver-"+node, healthcheckPort, "readyz", nil).DoRaw(ctx)
 	var status apierrors.APIStatus
 	switch {
 	case err == nil:
 		return Readiness{Known: true, Ready: true}
-	case apierrors.IsForbidden(err) && strings.Contains(err.Error()+string(said), healthcheckUser):
+	case apierrors.IsForbidden(err) && strings.Contains(err.Error()+string(body), healthcheckUser):
 		return Readiness{Known: true, Reason: "its API server is starting, and cannot authorize requests yet"}
 	case apierrors.IsForbidden(err):
 		return Readiness{Reason: "Kubernetes denies the health check of its API server: in kube-system Quorate needs get on pods/proxy"}
 	case errors.As(err, &status) && status.Status().Code >= http.StatusInternalServerError:
-		return Readiness{Known: true, Reason: "its API server is not ready: " + cmp.Or(failed(string(said)), err.Error())}
+		return Readiness{Known: true, Reason: "its API server is not ready: " + cmp.Or(failedChecks(string(body)), err.Error())}
 	}
 	return Readiness{Reason: "its API server could not be checked: " + err.Error()}
 }
 
-// failed are the checks that an API server marks with a minus.
-func failed(said string) string {
+// failedChecks returns the names of the checks that a /readyz response marks with "[-]", separated by commas.
+func failedChecks(body string) string {
 	var names []string
-	for line := range strings.Lines(said) {
+	for line := range strings.Lines(body) {
 		if check, is := strings.CutPrefix(line, "[-]"); is {
 			name, _, _ := strings.Cut(check, " ")
 			names = append(names, name)

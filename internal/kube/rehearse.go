@@ -18,9 +18,9 @@ import (
 
 // Obstacle is something that would block the draining of nodes.
 type Obstacle struct {
-	// Budget is NAMESPACE/NAME; empty if it is no budget that blocks.
+	// Budget is NAMESPACE/NAME of the blocking PodDisruptionBudget. It is empty if the obstacle is not a single budget.
 	Budget string
-	// Pods are those on the nodes in question, as NAMESPACE/NAME, sorted.
+	// Pods lists the affected pods on the nodes to drain, as NAMESPACE/NAME, sorted.
 	Pods []string
 	// Never means that waiting does not help: a person has to change something.
 	Never  bool
@@ -44,12 +44,12 @@ type NodeGroup struct {
 	Settings topology.RollingUpdate
 }
 
-// rehearsalPage is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
-const rehearsalPage = 5000
+// dryRunPageSize is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
+const dryRunPageSize = 5000
 
-// Rehearse finds what would block the draining of the nodes, one after another, and changes nothing. It returns the
-// obstacles of each group, in the order of the groups; those that no waiting helps come first. It lists the
-// PodDisruptionBudgets and the pods once, however many nodes and groups there are.
+// Rehearse is a dry run: it finds what would block draining the nodes one at a time, and changes nothing. It returns the
+// obstacles of each group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and
+// the pods only once, however many nodes and groups there are.
 func (c Cluster) Rehearse(ctx context.Context, groups []NodeGroup) ([][]Obstacle, error) {
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -66,7 +66,7 @@ func (c Cluster) Rehearse(ctx context.Context, groups []NodeGroup) ([][]Obstacle
 	return obstacles, nil
 }
 
-// An eviction is what a rehearsal keeps of a pod. The pods themselves would take gigabytes in a large cluster.
+// An eviction is what a dry run keeps of a pod. Full pod objects would take gigabytes in a large cluster.
 type eviction struct {
 	pod       string
 	unmanaged bool
@@ -76,7 +76,7 @@ type eviction struct {
 // listEvictions returns the pods that a drain would evict, by the index of their group.
 func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets budgetIndex) ([][]eviction, error) {
 	groupOf := map[string]int{}
-	options := metav1.ListOptions{Limit: rehearsalPage}
+	options := metav1.ListOptions{Limit: dryRunPageSize}
 	for i, group := range groups {
 		for _, node := range group.Nodes {
 			groupOf[node.Name] = i
@@ -94,7 +94,7 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 		}
 		for _, pod := range page.Items {
 			if i, drained := groupOf[pod.Spec.NodeName]; drained && needsEviction(pod) {
-				evictions[i] = append(evictions[i], eviction{nameOf(pod), metav1.GetControllerOf(&pod) == nil, budgets.covering(pod)})
+				evictions[i] = append(evictions[i], eviction{namespacedName(pod), metav1.GetControllerOf(&pod) == nil, budgets.budgetsCovering(pod)})
 			}
 		}
 		if options.Continue = page.Continue; page.Continue == "" {
@@ -103,13 +103,17 @@ func (c Cluster) listEvictions(ctx context.Context, groups []NodeGroup, budgets 
 	}
 }
 
-// needsEviction is false for static pods and those of DaemonSets, which stay, and for pods that end by themselves.
+// needsEviction reports whether a drain would have to evict the pod. Static and DaemonSet pods stay, and terminating or
+// finished pods need no eviction.
 func needsEviction(pod corev1.Pod) bool {
 	_, static := pod.Annotations[corev1.MirrorPodAnnotationKey]
 	owner := metav1.GetControllerOf(&pod)
-	return !static && (owner == nil || owner.Kind != "DaemonSet") && pod.DeletionTimestamp == nil && !finished(pod)
+	isPerNode := static || owner != nil && owner.Kind == "DaemonSet"
+	return !isPerNode && pod.DeletionTimestamp == nil && !isFinished(pod)
 }
 
+// findObstacles returns what would block evicting the pods: a missing controller, overlapping budgets, or a budget that allows
+// no disruption. Permanent obstacles come first.
 func findObstacles(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []Obstacle {
 	var obstacles []Obstacle
 	covered := map[string][]string{} // budget → pods
@@ -117,23 +121,24 @@ func findObstacles(pods []eviction, budgets []policyv1.PodDisruptionBudget, sett
 		if pod.unmanaged && !settings.Unmanaged {
 			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "no controller would recreate it elsewhere"})
 		}
-		over := pod.budgets
-		if len(over) > 1 {
-			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "several budgets cover it, " + strings.Join(over, " and ") + ", and Kubernetes then evicts nothing; keep one"})
+		podBudgets := pod.budgets
+		if len(podBudgets) > 1 {
+			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one"})
 			continue
 		}
-		for _, b := range over {
+		for _, b := range podBudgets {
 			covered[b] = append(covered[b], pod.pod)
 		}
 	}
-	obstacles = append(obstacles, holding(budgets, covered)...)
+	obstacles = append(obstacles, budgetObstacles(budgets, covered)...)
 	slices.SortStableFunc(obstacles, func(a, b Obstacle) int {
-		return cmp.Or(cmp.Compare(urgency(a), urgency(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
+		return cmp.Or(cmp.Compare(sortRank(a), sortRank(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
 	})
 	return obstacles
 }
 
-func urgency(o Obstacle) int {
+// sortRank sorts permanent obstacles before temporary ones.
+func sortRank(o Obstacle) int {
 	if o.Never {
 		return 0
 	}
@@ -156,8 +161,8 @@ func indexBudgets(budgets []policyv1.PodDisruptionBudget) budgetIndex {
 	return index
 }
 
-// covering names the budgets that select a pod, as NAMESPACE/NAME, sorted.
-func (index budgetIndex) covering(pod corev1.Pod) []string {
+// budgetsCovering returns the budgets that select a pod, as NAMESPACE/NAME, sorted.
+func (index budgetIndex) budgetsCovering(pod corev1.Pod) []string {
 	var names []string
 	for name, selector := range index[pod.Namespace] {
 		if selector.Matches(labels.Set(pod.Labels)) {
@@ -168,12 +173,13 @@ func (index budgetIndex) covering(pod corev1.Pod) []string {
 	return names
 }
 
-// holding are the budgets that let none of their pods go.
-func holding(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []Obstacle {
+// budgetObstacles returns an obstacle for each budget that allows no disruption and covers a pod to evict. covered maps each
+// budget's NAMESPACE/NAME to those pods.
+func budgetObstacles(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []Obstacle {
 	var obstacles []Obstacle
 	for _, b := range budgets {
 		name := b.Namespace + "/" + b.Name
-		if reason, never := blocks(b); reason != "" && len(covered[name]) > 0 {
+		if reason, never := budgetBlockReason(b); reason != "" && len(covered[name]) > 0 {
 			slices.Sort(covered[name])
 			obstacles = append(obstacles, Obstacle{Budget: name, Pods: covered[name], Never: never, Reason: reason})
 		}
@@ -181,8 +187,9 @@ func holding(budgets []policyv1.PodDisruptionBudget, covered map[string][]string
 	return obstacles
 }
 
-// blocks says why a budget lets no pod go; never means that it would not even with all its pods healthy.
-func blocks(b policyv1.PodDisruptionBudget) (reason string, never bool) {
+// budgetBlockReason returns why a budget allows no eviction, or "" if it allows one. never is true if it would allow none even
+// with all its pods healthy.
+func budgetBlockReason(b policyv1.PodDisruptionBudget) (reason string, never bool) {
 	s := b.Status
 	switch {
 	case s.ObservedGeneration < b.Generation:

@@ -11,12 +11,12 @@ import (
 
 // System is what `kops validate cluster` checks apart from nodes.
 type System struct {
-	// Version is the API server's, as v1.36.3.
+	// Version is the API server's version, such as v1.36.3.
 	Version string
 	Pods    []Pod
 }
 
-// System reads the version and lists all pods.
+// System returns the API server's version and the pods of all namespaces.
 func (c Cluster) System(ctx context.Context) (System, error) {
 	version, err := c.api.Discovery().ServerVersion()
 	if err != nil {
@@ -26,7 +26,7 @@ func (c Cluster) System(ctx context.Context) (System, error) {
 	return System{Version: version.GitVersion, Pods: pods}, err
 }
 
-// addonPrefix begins the annotations in which kops's channels records an addon after it has applied it.
+// addonPrefix is the prefix of the annotations in which kops's channels tool records each addon that it has applied.
 const addonPrefix = "addons.k8s.io/"
 
 // InstalledAddons returns the manifest hash of each addon that kops has applied in kube-system, by the addon's name.

@@ -12,17 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// updateTaint has the key that kops rolling-update uses. The value tells that Quorate set it, and may remove it.
+// updateTaint has the key that kops rolling-update uses. Its value shows that Quorate set it and may remove it.
 var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "quorate", Effect: corev1.TaintEffectPreferNoSchedule}
 
-// staleTaint comes and goes with updateTaint on a [Node.Stale] node, where a new pod might never start.
+// staleTaint is added and removed together with updateTaint on a [Node.Stale] node, where a new pod might never start.
 var staleTaint = corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}
 
-// surplusTaint comes and goes with updateTaint on a [Node.Surplus] node. A pod that moved there would hide that it has no
-// place on the nodes that stay, until the last one is drained.
+// surplusTaint is added and removed together with updateTaint on a [Node.Surplus] node. Without it, evicted pods could move
+// from one surplus node to the next. A lack of capacity on the remaining nodes would then show only at the last drain.
 var surplusTaint = corev1.Taint{Key: "quorate.dev/surplus", Effect: corev1.TaintEffectNoSchedule}
 
-// HasTaint reports that [Cluster.SetTaint] would add nothing, and remove nothing.
+// HasTaint reports whether the node already has the taints that [Cluster.SetTaint] would set.
 func (n Node) HasTaint() bool {
 	return n.Tainted && n.Surplus == slices.ContainsFunc(n.Taints, func(t corev1.Taint) bool { return t.MatchTaint(&surplusTaint) })
 }
@@ -42,7 +42,7 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	}
 	current, err := c.api.CoreV1().Nodes().Get(ctx, node.Name, metav1.GetOptions{})
 	if err != nil {
-		return gone(err, "get node "+node.Name)
+		return ignoreNotFound(err, "get node "+node.Name)
 	}
 	taints := slices.DeleteFunc(current.Spec.Taints, func(t corev1.Taint) bool {
 		return t.MatchTaint(&updateTaint) || t.MatchTaint(&staleTaint) || t.MatchTaint(&surplusTaint)
@@ -61,7 +61,7 @@ func (c Cluster) SetTaint(ctx context.Context, node Node, tainted bool) error {
 	if err != nil {
 		return err
 	}
-	err = c.change(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
+	err = c.sendGuarded(ctx, "the change of node "+node.Name, func(ctx context.Context) error {
 		_, err := c.api.CoreV1().Nodes().Patch(ctx, node.Name, types.MergePatchType, body, metav1.PatchOptions{})
 		return err
 	})

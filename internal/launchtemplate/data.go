@@ -1,4 +1,4 @@
-// Package launchtemplate answers: how is a launch template written in a request to EC2?
+// Package launchtemplate converts a desired launch template to the format of an EC2 request.
 package launchtemplate
 
 import (
@@ -11,8 +11,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Data is the whole content of a template version, for creating it and for dry runs. It sets and omits the
-// same fields as kops, which compares them. root is the name of the AMI's root device. References without an id are left out.
+// Data returns the full content of a launch template version, for creating it and for dry runs. It sets and omits the same
+// fields as kops, because kops compares them. root is the name of the AMI's root device. References without an ID in ids are
+// omitted.
 func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings) *ec2types.RequestLaunchTemplateData {
 	idOf := func(ref topology.Ref) *string {
 		id, _ := ids.ID(ref)
@@ -39,7 +40,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
 	}
 	if want.EBSOptimized {
-		data.EbsOptimized = aws.Bool(true) // kops, too, says nothing else
+		data.EbsOptimized = aws.Bool(true) // like kops, omit the field instead of sending false
 	}
 	if want.CPUCredits != "" {
 		data.CreditSpecification = &ec2types.CreditSpecificationRequest{CpuCredits: aws.String(want.CPUCredits)}
@@ -54,7 +55,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 	return data
 }
 
-// marketOptions are nil for instances on demand.
+// marketOptions returns the Spot options, or nil for On-Demand instances.
 func marketOptions(spot topology.SpotOptions) *ec2types.LaunchTemplateInstanceMarketOptionsRequest {
 	if spot == (topology.SpotOptions{}) {
 		return nil
@@ -79,7 +80,8 @@ func metadataOptions(want topology.LaunchTemplate) *ec2types.LaunchTemplateInsta
 	}
 }
 
-// blockDevices puts the image's own name in the place of the root device.
+// blockDevices converts the block device mappings. It replaces the [topology.RootDevice] placeholder with root, the name of the
+// AMI's root device.
 func blockDevices(devices []topology.BlockDevice, root string) []ec2types.LaunchTemplateBlockDeviceMappingRequest {
 	var mappings []ec2types.LaunchTemplateBlockDeviceMappingRequest
 	for _, d := range devices {
@@ -100,15 +102,16 @@ func blockDevices(devices []topology.BlockDevice, root string) []ec2types.Launch
 	return mappings
 }
 
-// instanceTags tags what is made together with an instance.
+// instanceTags returns the tags for a launched instance, its volumes and, unless UntaggedInterfaces is set, its network
+// interfaces.
 func instanceTags(want topology.LaunchTemplate) []ec2types.LaunchTemplateTagSpecificationRequest {
 	if len(want.Tags) == 0 {
 		return nil
 	}
 	var specs []ec2types.LaunchTemplateTagSpecificationRequest
-	for _, made := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
-		if made != ec2types.ResourceTypeNetworkInterface || !want.UntaggedInterfaces {
-			specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: made, Tags: awsapi.EC2Tags(want.Tags)})
+	for _, resourceType := range []ec2types.ResourceType{ec2types.ResourceTypeInstance, ec2types.ResourceTypeVolume, ec2types.ResourceTypeNetworkInterface} {
+		if resourceType != ec2types.ResourceTypeNetworkInterface || !want.UntaggedInterfaces {
+			specs = append(specs, ec2types.LaunchTemplateTagSpecificationRequest{ResourceType: resourceType, Tags: awsapi.EC2Tags(want.Tags)})
 		}
 	}
 	return specs

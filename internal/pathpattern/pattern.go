@@ -1,7 +1,7 @@
-// Package pathpattern answers: does a path pattern cover a file of the repository, at a bounded cost?
+// Package pathpattern matches repository paths against glob patterns, at a bounded cost.
 //
-// Any user who may push can write such patterns, and the time that doublestar takes doubles with each group of
-// alternatives. [Check] refuses patterns that would cost too much.
+// Any user who can push can write such patterns, and doublestar's matching time doubles with each {a,b} group. [Check] rejects
+// patterns that would be too expensive.
 package pathpattern
 
 import (
@@ -11,13 +11,14 @@ import (
 	"github.com/bmatcuk/doublestar/v4"
 )
 
-// Bounds of a pattern: with both, matching takes milliseconds at most.
+// Limits of a pattern. Within both, matching takes milliseconds at most.
 const (
 	maxLength = 500
 	maxGroups = 2
 )
 
-// Check says, as the end of a sentence about the pattern, why it cannot be one.
+// Check returns an error if the pattern is invalid or too expensive. The error's text is meant to follow the pattern, as in
+// "PATTERN is too long …".
 func Check(pattern string) error {
 	switch {
 	case pattern == "" || strings.HasPrefix(pattern, "/") || !doublestar.ValidatePattern(pattern):
@@ -30,7 +31,7 @@ func Check(pattern string) error {
 	return nil
 }
 
-// Match reports whether the pattern covers the path; one that Check refuses covers none.
+// Match reports whether the pattern matches the path. A pattern that [Check] rejects matches nothing.
 func Match(pattern, path string) bool {
 	return Check(pattern) == nil && doublestar.MatchUnvalidated(pattern, path)
 }

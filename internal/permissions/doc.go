@@ -1,6 +1,6 @@
-// Package permissions answers: what must a role of Quorate be allowed to do in AWS, and on what?
+// Package permissions generates the IAM policies that Quorate's roles need.
 //
-// grants.go is the table of it, by statements of a policy. [Plan] and [Apply] write it for certain clusters. A test in
-// archtest compares the table with the calls in the code, and the simulated region refuses calls that the table does
-// not allow. The package makes no call itself.
+// grants.go has the table of policy statements. [Plan] and [Apply] render it for specific clusters. A test in internal/archtest
+// compares the table with the AWS calls in the code, and the AWS simulator denies calls that the table does not allow. The
+// package itself does not call AWS.
 package permissions

@@ -8,58 +8,64 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// grant is one statement of a policy.
+// grant is the template of one policy statement.
 type grant struct {
-	id      string
+	sid     string
 	actions string // separated by white space
-	// on are the ARNs; nil for all. Where there are none, the statement is left out.
-	on func(Scope) []string
-	// when narrows it further; nil if nothing does.
-	when func(Scope) Conditions
+	// resources returns the ARNs, and nil means "*". If it returns no ARNs, the statement is omitted.
+	resources func(Scope) []string
+	// conditions returns the statement's conditions. It may be nil.
+	conditions func(Scope) Conditions
 }
 
-// tagged lets only through what has the tag of a cluster. The key is aws:ResourceTag for what is there, and
-// aws:RequestTag for what is made.
-func tagged(key string) func(Scope) Conditions {
+// requireClusterTag returns a condition that the cluster tag names a cluster of the scope, or just exists if the scope names
+// none. key is aws:ResourceTag for existing resources, and aws:RequestTag for new ones.
+func requireClusterTag(key string) func(Scope) Conditions {
 	key += "/" + topology.TagCluster
 	return func(s Scope) Conditions {
-		if names := s.names(); len(names) > 0 {
+		if names := s.clusterNames(); len(names) > 0 {
 			return Conditions{"StringEquals": {key: names}}
 		}
 		return Conditions{"Null": {key: {"false"}}}
 	}
 }
 
-// onCreation lets something new be tagged, and nothing that is there already: who could give that a cluster's tag
-// could do with it whatever he may do with the cluster.
-func onCreation(action string) func(Scope) Conditions {
+// requireTagOnCreate returns a condition that allows tagging a resource only while it is created. A role that could add the
+// cluster tag to existing resources would gain control over them. createActionKey is the service's condition key, such as
+// ec2:CreateAction.
+func requireTagOnCreate(createActionKey string) func(Scope) Conditions {
 	return func(s Scope) Conditions {
-		when := tagged("aws:RequestTag")(s)
-		when["StringLike"] = map[string]List{action: {"*"}}
-		return when
+		conditions := requireClusterTag("aws:RequestTag")(s)
+		conditions["StringLike"] = map[string]List{createActionKey: {"*"}}
+		return conditions
 	}
 }
 
-// within are the names of a service's things, of which "" stands for any cluster.
-func within(service string, names func(Cluster) []string) func(Scope) []string {
-	return func(s Scope) []string { return s.each(s.arn(service, names)) }
+// serviceARNs returns a function that lists the ARNs in a service for all clusters of a scope. names returns the resource part
+// of each ARN. A cluster with an empty name stands for any cluster.
+func serviceARNs(service string, names func(Cluster) []string) func(Scope) []string {
+	return func(s Scope) []string { return s.collectFromClusters(s.arnBuilder(service, names)) }
 }
 
-func fixed(names ...string) func(Cluster) []string { return func(Cluster) []string { return names } }
+// fixedNames returns a function that gives the same resource names for every cluster.
+func fixedNames(names ...string) func(Cluster) []string {
+	return func(Cluster) []string { return names }
+}
 
-// ofEC2 is everything there. Snapshots belong to no account, so that a policy for one account names them apart.
-func ofEC2(s Scope) []string {
+// allEC2ARNs returns patterns for all EC2 resources. Snapshot ARNs have no account, so a policy for one account must list them
+// separately.
+func allEC2ARNs(s Scope) []string {
 	if s.Account == "" {
-		return within("ec2", fixed("*"))(s)
+		return serviceARNs("ec2", fixedNames("*"))(s)
 	}
-	return within("ec2", fixed("*", "snapshot/*"))(s)
+	return serviceARNs("ec2", fixedNames("*", "snapshot/*"))(s)
 }
 
-// regional is everything of the services whose things are told apart by their tags.
-var regional = join(ofEC2, within("autoscaling", fixed("*")), within("elasticloadbalancing", fixed("*")))
+// taggedServiceARNs returns patterns for all resources of the services in which access is restricted by tags.
+var taggedServiceARNs = joinARNs(allEC2ARNs, serviceARNs("autoscaling", fixedNames("*")), serviceARNs("elasticloadbalancing", fixedNames("*")))
 
-// join collects what several services have.
-func join(parts ...func(Scope) []string) func(Scope) []string {
+// joinARNs returns a function that concatenates the ARNs of all parts.
+func joinARNs(parts ...func(Scope) []string) func(Scope) []string {
 	return func(s Scope) []string {
 		var all []string
 		for _, part := range parts {
@@ -69,33 +75,35 @@ func join(parts ...func(Scope) []string) func(Scope) []string {
 	}
 }
 
-// inStore are objects below the cluster's folder, and below the one that Quorate keeps beside it.
-func inStore(own, beside []string) func(Scope) []string {
-	return within("s3", func(c Cluster) []string {
-		folder, kept := c.store()
+// stateStoreARNs returns a function that lists S3 object ARNs. clusterKeys are relative to the cluster's folder, and
+// quorateKeys to the cluster's folder under .quorate.
+func stateStoreARNs(clusterKeys, quorateKeys []string) func(Scope) []string {
+	return serviceARNs("s3", func(c Cluster) []string {
+		folder, quorateFolder := c.stateFolders()
 		var names []string
-		for _, name := range own {
+		for _, name := range clusterKeys {
 			names = append(names, strings.TrimPrefix(topology.StoreURL(folder, c.Elsewhere, name), "s3://"))
 		}
-		for _, name := range beside {
-			names = append(names, kept+"/"+name)
+		for _, name := range quorateKeys {
+			names = append(names, quorateFolder+"/"+name)
 		}
 		return names
 	})
 }
 
-// regionally keeps calls that know no resources to the regions of the clusters.
-func regionally(s Scope) Conditions {
+// requireClusterRegion returns a condition that restricts calls to the clusters' regions, or nil if those are unknown. It is
+// for actions that do not support resource-level permissions.
+func requireClusterRegion(s Scope) Conditions {
 	if regions := s.regions(); len(regions) > 0 {
 		return Conditions{"StringEquals": {"aws:RequestedRegion": regions}}
 	}
 	return nil
 }
 
-// observing is all that plans need. None of it can change anything, and none of it opens a key, a secret or a backup,
-// but for the copy of Cilium's IPsec keys that kops puts into an addon.
-var observing = []grant{
-	{id: "Observe", when: regionally, actions: `
+// planGrants are the permissions needed to plan. None of them allows a change, or reading a private key, a secret or a backup.
+// The one exception is the copy of Cilium's IPsec keys that kops puts into an addon.
+var planGrants = []grant{
+	{sid: "Observe", conditions: requireClusterRegion, actions: `
 		autoscaling:DescribeAutoScalingGroups autoscaling:DescribeLifecycleHooks autoscaling:DescribePolicies
 		autoscaling:DescribeScalingActivities autoscaling:DescribeScheduledActions autoscaling:DescribeWarmPool
 		cloudwatch:DescribeAlarms cloudwatch:ListTagsForResource
@@ -110,44 +118,45 @@ var observing = []grant{
 		events:DescribeRule events:ListRuleNamesByTarget events:ListRules events:ListTagsForResource events:ListTargetsByRule
 		servicequotas:GetAWSDefaultServiceQuota servicequotas:GetServiceQuota
 		sqs:GetQueueAttributes sqs:GetQueueUrl sqs:ListQueueTags`},
-	{id: "ReadGlobal", actions: `
+	{sid: "ReadGlobal", actions: `
 		iam:GetAccountAuthorizationDetails iam:GetInstanceProfile iam:GetOpenIDConnectProvider iam:GetRole iam:GetRolePolicy iam:ListAttachedRolePolicies
 		iam:ListOpenIDConnectProviders iam:ListRolePolicies iam:ListRoles iam:SimulatePrincipalPolicy
 		route53:GetHostedZone route53:ListHostedZonesByName route53:ListResourceRecordSets`},
-	{id: "FindImages", actions: "ssm:GetParameter", on: within("ssm", Cluster.images)},
-	{id: "DescribeKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", on: within("kms", Cluster.keys)},
-	{id: "ReadCertificates", actions: "acm:DescribeCertificate", on: within("acm", Cluster.certificates)},
-	{id: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", on: within("s3", Cluster.logs)},
-	{id: "CheckIssuerBucket", actions: "s3:GetBucketOwnershipControls s3:GetBucketPolicyStatus", on: within("s3", func(c Cluster) []string { return buckets(c.published()) })},
-	{id: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", on: within("s3", func(c Cluster) []string {
-		folder, _ := c.store()
-		return buckets(slices.Concat(c.elsewhere("cluster-*"), c.secretStores(), []string{folder}))
+	{sid: "FindImages", actions: "ssm:GetParameter", resources: serviceARNs("ssm", Cluster.imageParameters)},
+	{sid: "DescribeKeys", actions: "kms:DescribeKey kms:GetKeyPolicy kms:ListGrants", resources: serviceARNs("kms", Cluster.kmsKeys)},
+	{sid: "ReadCertificates", actions: "acm:DescribeCertificate", resources: serviceARNs("acm", Cluster.acmCertificates)},
+	{sid: "ReadLogs", actions: "s3:GetBucketLocation s3:GetBucketPolicy", resources: serviceARNs("s3", Cluster.accessLogBuckets)},
+	{sid: "CheckIssuerBucket", actions: "s3:GetBucketOwnershipControls s3:GetBucketPolicyStatus", resources: serviceARNs("s3", func(c Cluster) []string { return bucketsOf(c.discoveryObjects()) })},
+	{sid: "FindState", actions: "s3:GetBucketLocation s3:ListBucket", resources: serviceARNs("s3", func(c Cluster) []string {
+		folder, _ := c.stateFolders()
+		return bucketsOf(slices.Concat(c.externalObjects("cluster-*"), c.secretStores(), []string{folder}))
 	})},
-	{id: "ReadState", actions: "s3:GetObject", on: inStore([]string{
+	{sid: "ReadState", actions: "s3:GetObject", resources: stateStoreARNs([]string{
 		"addons/*", "backups/etcd/*/control/etcd-cluster-*", "cluster*", "config", "igconfig/*", "instancegroup/*", "kops-version.txt", "manifests/*",
 		"pki/issued/*", "pki/ssh/public/*",
 	}, []string{"drift.json", "identity.json", "lease.json", "pause.json", "pki/*", "rendering.json", "restore.json", "rollout.json", "settings.json", "status.json"})},
-	{id: "ReadLeader", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string {
-		_, kept := c.store()
-		return []string{path.Join(path.Dir(kept), "services/*/leader.json")}
+	{sid: "ReadLeader", actions: "s3:GetObject", resources: serviceARNs("s3", func(c Cluster) []string {
+		_, quorateFolder := c.stateFolders()
+		return []string{path.Join(path.Dir(quorateFolder), "services/*/leader.json")}
 	})},
-	{id: "ReadBackupVerifications", actions: "s3:GetObject", on: within("s3", Cluster.verifications)},
-	{id: "ReadElsewhere", actions: "s3:GetObject", on: within("s3", func(c Cluster) []string { return c.elsewhere("cluster-*") })},
+	{sid: "ReadBackupVerifications", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.verificationObjects)},
+	{sid: "ReadElsewhere", actions: "s3:GetObject", resources: serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-*") })},
 }
 
-// changing is what applying needs besides.
-var changing = []grant{
-	{id: "Make", on: regional, when: tagged("aws:RequestTag"), actions: `
+// applyGrants are the permissions needed to apply, in addition to planGrants.
+var applyGrants = []grant{
+	{sid: "Make", resources: taggedServiceARNs, conditions: requireClusterTag("aws:RequestTag"), actions: `
 		autoscaling:CreateAutoScalingGroup
 		ec2:AllocateAddress ec2:AuthorizeSecurityGroupEgress ec2:AuthorizeSecurityGroupIngress ec2:CreateDhcpOptions ec2:CreateEgressOnlyInternetGateway
 		ec2:CreateInternetGateway ec2:CreateLaunchTemplate ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSnapshot
 		ec2:CreateSubnet ec2:CreateVolume ec2:CreateVpc ec2:ImportKeyPair ec2:RunInstances
 		elasticloadbalancing:CreateLoadBalancer elasticloadbalancing:CreateTargetGroup`},
-	{id: "TagWhatIsMade", on: ofEC2, when: onCreation("ec2:CreateAction"), actions: "ec2:CreateTags"},
-	// A new security group comes with a rule that has no tags. Tagging a foreign rule allows nothing: rules go by their group.
-	{id: "TagRules", on: within("ec2", fixed("security-group-rule/*")), when: tagged("aws:RequestTag"), actions: "ec2:CreateTags"},
-	{id: "TagBalancers", on: within("elasticloadbalancing", fixed("*")), when: onCreation("elasticloadbalancing:CreateAction"), actions: "elasticloadbalancing:AddTags"},
-	{id: "Change", on: regional, when: tagged("aws:ResourceTag"), actions: `
+	{sid: "TagWhatIsMade", resources: allEC2ARNs, conditions: requireTagOnCreate("ec2:CreateAction"), actions: "ec2:CreateTags"},
+	// A new security group comes with an untagged rule. Tagging another owner's rule grants nothing, because access to a rule
+	// depends on the tags of its security group.
+	{sid: "TagRules", resources: serviceARNs("ec2", fixedNames("security-group-rule/*")), conditions: requireClusterTag("aws:RequestTag"), actions: "ec2:CreateTags"},
+	{sid: "TagBalancers", resources: serviceARNs("elasticloadbalancing", fixedNames("*")), conditions: requireTagOnCreate("elasticloadbalancing:CreateAction"), actions: "elasticloadbalancing:AddTags"},
+	{sid: "Change", resources: taggedServiceARNs, conditions: requireClusterTag("aws:ResourceTag"), actions: `
 		autoscaling:AttachInstances autoscaling:AttachLoadBalancerTargetGroups autoscaling:AttachLoadBalancers
 		autoscaling:CompleteLifecycleAction autoscaling:CreateAutoScalingGroup
 		autoscaling:CreateOrUpdateTags autoscaling:DeleteAutoScalingGroup autoscaling:DeleteLifecycleHook autoscaling:DeletePolicy
@@ -173,11 +182,11 @@ var changing = []grant{
 		elasticloadbalancing:RemoveTags elasticloadbalancing:SetIpAddressType elasticloadbalancing:SetLoadBalancerListenerSSLCertificate
 		elasticloadbalancing:SetSecurityGroups elasticloadbalancing:SetSubnets`},
 	// A node leaves its target groups before it is drained.
-	{id: "DrainFromGivenTargetGroups", actions: "elasticloadbalancing:DeregisterTargets elasticloadbalancing:RegisterTargets", on: func(s Scope) []string {
-		return s.each(Cluster.givenTargetGroups)
+	{sid: "DrainFromGivenTargetGroups", actions: "elasticloadbalancing:DeregisterTargets elasticloadbalancing:RegisterTargets", resources: func(s Scope) []string {
+		return s.collectFromClusters(Cluster.externalTargetGroups)
 	}},
-	// Listeners have no tags, neither kops's nor ours.
-	{id: "ChangeListeners", actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener", on: within("elasticloadbalancing", func(c Cluster) []string {
+	// Neither kops nor Quorate tags listeners, so they are selected by the load balancer's name.
+	{sid: "ChangeListeners", actions: "elasticloadbalancing:DeleteListener elasticloadbalancing:ModifyListener", resources: serviceARNs("elasticloadbalancing", func(c Cluster) []string {
 		if c.Name == "" {
 			return []string{"listener/*"}
 		}
@@ -188,21 +197,21 @@ var changing = []grant{
 		return names
 	})},
 	// Auto Scaling checks that the creator of a group may start its instances.
-	{id: "StartInstances", actions: "ec2:RunInstances", on: within("ec2",
-		fixed("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*"))},
-	{id: "StartInWhatIsGiven", actions: "ec2:RunInstances", on: within("ec2", func(c Cluster) []string {
-		return append(c.given("subnet", "subnet"), c.given("sg", "security-group")...)
+	{sid: "StartInstances", actions: "ec2:RunInstances", resources: serviceARNs("ec2",
+		fixedNames("image/*", "key-pair/*", "network-interface/*", "snapshot/*", "spot-instances-request/*"))},
+	{sid: "StartInWhatIsGiven", actions: "ec2:RunInstances", resources: serviceARNs("ec2", func(c Cluster) []string {
+		return append(c.sharedResources("subnet", "subnet"), c.sharedResources("sg", "security-group")...)
 	})},
-	{id: "BuildInWhatIsGiven", on: within("ec2", func(c Cluster) []string {
-		return append(append(c.given("vpc", "vpc"), c.given("subnet", "subnet")...), c.given("eipalloc", "elastic-ip")...)
+	{sid: "BuildInWhatIsGiven", resources: serviceARNs("ec2", func(c Cluster) []string {
+		return append(append(c.sharedResources("vpc", "vpc"), c.sharedResources("subnet", "subnet")...), c.sharedResources("eipalloc", "elastic-ip")...)
 	}), actions: `ec2:AssociateRouteTable ec2:CreateEgressOnlyInternetGateway ec2:CreateNatGateway ec2:CreateRouteTable ec2:CreateSecurityGroup ec2:CreateSubnet`},
-	// Kubernetes finds subnets by their tags. Who may write these may write no others.
-	{id: "TagWhatIsGiven", actions: "ec2:CreateTags", on: within("ec2", func(c Cluster) []string { return c.given("subnet", "subnet") }), when: func(Scope) Conditions {
+	// Kubernetes finds subnets by their tags. On shared subnets the role may write only these tag keys.
+	{sid: "TagWhatIsGiven", actions: "ec2:CreateTags", resources: serviceARNs("ec2", func(c Cluster) []string { return c.sharedResources("subnet", "subnet") }), conditions: func(Scope) Conditions {
 		return Conditions{"ForAllValues:StringLike": {"aws:TagKeys": {"SubnetType", "kubernetes.io/cluster/*", "kubernetes.io/role/*"}}}
 	}},
-	{id: "ChangeRoles", on: within("iam", func(c Cluster) []string {
+	{sid: "ChangeRoles", resources: serviceARNs("iam", func(c Cluster) []string {
 		var names []string
-		for _, role := range c.roles() {
+		for _, role := range c.roleNames() {
 			names = append(names, "instance-profile/"+role, "role/"+role)
 		}
 		provider := "oidc-provider/*"
@@ -222,10 +231,10 @@ var changing = []grant{
 		iam:DetachRolePolicy iam:PutRolePermissionsBoundary iam:PutRolePolicy iam:RemoveClientIDFromOpenIDConnectProvider
 		iam:RemoveRoleFromInstanceProfile iam:TagInstanceProfile iam:TagOpenIDConnectProvider iam:TagRole iam:UntagInstanceProfile
 		iam:UntagOpenIDConnectProvider iam:UntagRole iam:UpdateAssumeRolePolicy iam:UpdateOpenIDConnectProviderThumbprint`},
-	{id: "GiveInstancesTheirRoles", actions: "iam:PassRole", on: within("iam", func(c Cluster) []string {
-		names := c.roles()
+	{sid: "GiveInstancesTheirRoles", actions: "iam:PassRole", resources: serviceARNs("iam", func(c Cluster) []string {
+		names := c.roleNames()
 		for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
-			if topology.Owner(p) == topology.Shared { // its role is mostly called like it
+			if topology.Owner(p) == topology.Shared { // a profile's role usually has the same name
 				names = append(names, p.Name)
 			}
 		}
@@ -233,17 +242,17 @@ var changing = []grant{
 			names[i] = "role/" + names[i]
 		}
 		return names
-	}), when: func(Scope) Conditions {
+	}), conditions: func(Scope) Conditions {
 		return Conditions{"StringLike": {"iam:PassedToService": {"ec2.amazonaws.com*"}}}
 	}},
-	// AWS makes roles of its own with the first group and the first load balancer of an account.
-	{id: "LetAWSMakeItsRoles", actions: "iam:CreateServiceLinkedRole", on: within("iam", fixed("role/aws-service-role/*")), when: func(Scope) Conditions {
+	// AWS creates service-linked roles with the first Auto Scaling group and the first load balancer of an account.
+	{sid: "LetAWSMakeItsRoles", actions: "iam:CreateServiceLinkedRole", resources: serviceARNs("iam", fixedNames("role/aws-service-role/*")), conditions: func(Scope) Conditions {
 		return Conditions{"StringEquals": {"iam:AWSServiceName": {"autoscaling.amazonaws.com", "elasticloadbalancing.amazonaws.com", "spot.amazonaws.com"}}}
 	}},
-	{id: "ChangeEvents", on: join(
-		within("cloudwatch", named("alarm:", topology.AlarmPrefix)),
-		within("events", named("rule/", func(cluster string) string { return topology.EventRuleName(cluster, "") })),
-		within("sqs", func(c Cluster) []string {
+	{sid: "ChangeEvents", resources: joinARNs(
+		serviceARNs("cloudwatch", prefixedNames("alarm:", topology.AlarmPrefix)),
+		serviceARNs("events", prefixedNames("rule/", func(cluster string) string { return topology.EventRuleName(cluster, "") })),
+		serviceARNs("sqs", func(c Cluster) []string {
 			if c.Name == "" {
 				return []string{"*-nth"}
 			}
@@ -253,47 +262,48 @@ var changing = []grant{
 		cloudwatch:DeleteAlarms cloudwatch:PutMetricAlarm cloudwatch:TagResource
 		events:DeleteRule events:PutRule events:PutTargets events:RemoveTargets events:TagResource
 		sqs:CreateQueue sqs:DeleteQueue sqs:SetQueueAttributes sqs:TagQueue`},
-	{id: "ChangeNames", actions: "route53:ChangeResourceRecordSets", on: within("route53", fixed("hostedzone/*")), when: func(s Scope) Conditions {
-		names := s.each(func(c Cluster) []string {
+	{sid: "ChangeNames", actions: "route53:ChangeResourceRecordSets", resources: serviceARNs("route53", fixedNames("hostedzone/*")), conditions: func(s Scope) Conditions {
+		names := s.collectFromClusters(func(c Cluster) []string {
 			var names []string
 			for _, r := range topology.Of[topology.DNSRecord](c.Topology) {
 				names = append(names, strings.ToLower(r.Name))
 			}
-			return having("*."+c.Name, names...)
+			return patternAndUnmatched("*."+c.Name, names...)
 		})
-		if len(s.names()) == 0 {
+		if len(s.clusterNames()) == 0 {
 			return nil
 		}
 		return Conditions{"ForAllValues:StringLike": {"route53:ChangeResourceRecordSetsNormalizedRecordNames": names}}
 	}},
-	{id: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", on: within("route53", fixed("hostedzone/*"))},
-	{id: "WriteState", actions: "s3:PutObject", on: join(inStore([]string{"*"}, []string{"*"}), within("s3", Cluster.secretStores), within("s3", func(c Cluster) []string { return c.elsewhere("cluster-spec") }))},
-	{id: "WriteRestoreCommands", actions: "s3:PutObject", on: within("s3", Cluster.restoreCommands)},
-	{id: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", on: within("s3", Cluster.published)},
-	{id: "ReadKeys", actions: "s3:GetObject", on: inStore([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
-	{id: "ReadBackups", actions: "s3:GetObject", on: within("s3", Cluster.backupObjects)},
-	{id: "RemoveState", actions: "s3:DeleteObject", on: inStore([]string{"instancegroup/*"}, nil)},
-	// Services that watch the same repositories agree there which of them leads, and what it must know.
-	{id: "LeadServices", actions: "s3:GetObject s3:PutObject", on: within("s3", func(c Cluster) []string {
-		_, kept := c.store()
-		return []string{path.Join(path.Dir(kept), "services/*")}
+	{sid: "ChangeWhoSeesNames", actions: "route53:AssociateVPCWithHostedZone route53:DisassociateVPCFromHostedZone", resources: serviceARNs("route53", fixedNames("hostedzone/*"))},
+	{sid: "WriteState", actions: "s3:PutObject", resources: joinARNs(stateStoreARNs([]string{"*"}, []string{"*"}), serviceARNs("s3", Cluster.secretStores), serviceARNs("s3", func(c Cluster) []string { return c.externalObjects("cluster-spec") }))},
+	{sid: "WriteRestoreCommands", actions: "s3:PutObject", resources: serviceARNs("s3", Cluster.restoreCommands)},
+	{sid: "KeepIssuerPublic", actions: "s3:GetObjectAcl s3:PutObjectAcl", resources: serviceARNs("s3", Cluster.discoveryObjects)},
+	{sid: "ReadKeys", actions: "s3:GetObject", resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
+	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
+	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*"}, nil)},
+	// Services that watch the same repositories elect their leader and share its state in this folder.
+	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceARNs("s3", func(c Cluster) []string {
+		_, quorateFolder := c.stateFolders()
+		return []string{path.Join(path.Dir(quorateFolder), "services/*")}
 	})},
-	{id: "EncryptVolumes", actions: "kms:CreateGrant kms:Decrypt kms:DescribeKey kms:GenerateDataKeyWithoutPlaintext",
-		on: within("kms", Cluster.keys), when: func(Scope) Conditions {
+	{sid: "EncryptVolumes", actions: "kms:CreateGrant kms:Decrypt kms:DescribeKey kms:GenerateDataKeyWithoutPlaintext",
+		resources: serviceARNs("kms", Cluster.kmsKeys), conditions: func(Scope) Conditions {
 			return Conditions{"StringLike": {"kms:ViaService": {"ec2.*"}}}
 		}},
-	{id: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", when: regionally},
+	{sid: "AskWhoChangedSomething", actions: "cloudtrail:LookupEvents", conditions: requireClusterRegion},
 	// Elastic Load Balancing makes this call in the name of the role that creates a network load balancer.
-	{id: "CheckSecurityGroups", actions: "ec2:GetSecurityGroupsForVpc", when: regionally},
+	{sid: "CheckSecurityGroups", actions: "ec2:GetSecurityGroupsForVpc", conditions: requireClusterRegion},
 	// For quorate doctor. A role that only plans writes nothing, and so leaves no old versions.
-	{id: "CheckVersioning", actions: "s3:GetBucketVersioning s3:GetLifecycleConfiguration", on: within("s3", func(c Cluster) []string {
-		folder, _ := c.store()
-		return buckets([]string{folder})
+	{sid: "CheckVersioning", actions: "s3:GetBucketVersioning s3:GetLifecycleConfiguration", resources: serviceARNs("s3", func(c Cluster) []string {
+		folder, _ := c.stateFolders()
+		return bucketsOf([]string{folder})
 	})},
 }
 
-// named are the things that a service calls after the cluster, whatever comes behind.
-func named(kind string, prefix func(cluster string) string) func(Cluster) []string {
+// prefixedNames returns a function that gives the pattern for resources of a kind whose names start with a cluster-specific
+// prefix.
+func prefixedNames(kind string, prefix func(cluster string) string) func(Cluster) []string {
 	return func(c Cluster) []string {
 		if c.Name == "" {
 			return []string{kind + "*"}

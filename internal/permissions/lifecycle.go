@@ -7,9 +7,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// taskActions has the actions that only some of kops's tasks need, by the names of these tasks. A policy leaves an action out
-// if lifecycle overrides leave all its tasks to others. Deleting a resource also removes its parts: the policies of a role,
-// the rules that refer to a security group.
+// taskActions maps kops tasks to the IAM actions that only those tasks need. Keys and values are separated by spaces. A policy
+// omits an action if lifecycle overrides stop Quorate from managing all of the action's tasks.
+//
+// Some actions belong to two tasks, because deleting a resource also removes its parts: the policies of a role, or the rules
+// that refer to a security group.
 var taskActions = map[string]string{
 	"AutoscalingLifecycleHook":                  "autoscaling:DeleteLifecycleHook autoscaling:PutLifecycleHook",
 	"ClassicLoadBalancer":                       "elasticloadbalancing:ApplySecurityGroupsToLoadBalancer elasticloadbalancing:AttachLoadBalancerToSubnets elasticloadbalancing:ConfigureHealthCheck elasticloadbalancing:CreateLoadBalancerListeners elasticloadbalancing:DeleteLoadBalancerListeners elasticloadbalancing:SetLoadBalancerListenerSSLCertificate",
@@ -50,8 +52,8 @@ var taskActions = map[string]string{
 	"VPCAmazonIPv6CIDRBlock VPCCIDRBlock":             "ec2:AssociateVpcCidrBlock ec2:DisassociateVpcCidrBlock",
 }
 
-// leavesToOthers reports whether no cluster of the scope needs an action, because of its lifecycle overrides.
-func (s Scope) leavesToOthers(action string) bool {
+// isExcludedByLifecycle reports whether no cluster of the scope needs an action, because of its lifecycle overrides.
+func (s Scope) isExcludedByLifecycle(action string) bool {
 	for tasks, actions := range taskActions {
 		if slices.Contains(strings.Fields(actions), action) {
 			return len(s.Clusters) > 0 && !slices.ContainsFunc(s.Clusters, func(c Cluster) bool {
@@ -69,8 +71,8 @@ func (c Cluster) managesAny(task string) bool {
 	})
 }
 
-// givenTargetGroups are the ARNs in externalLoadBalancers.
-func (c Cluster) givenTargetGroups() (arns []string) {
+// externalTargetGroups returns the target group ARNs in the instance groups' externalLoadBalancers.
+func (c Cluster) externalTargetGroups() (arns []string) {
 	for _, g := range topology.Of[topology.AutoScalingGroup](c.Topology) {
 		for _, ref := range g.TargetGroups {
 			if strings.HasPrefix(ref.Name, "arn:") {

@@ -17,7 +17,7 @@ func written(t *testing.T, s Scope) []Statement {
 	}
 	var all []Statement
 	for _, d := range documents {
-		if n := size(d); n > MaxSize {
+		if n := policySize(d); n > MaxSize {
 			t.Errorf("a document has %d characters", n)
 		}
 		all = append(all, d.Statement...)
@@ -135,8 +135,8 @@ func TestAStatementThatOutgrowsAPolicyIsSplitByResource(t *testing.T) {
 	}
 	var readable []string
 	for _, d := range documents {
-		if size(d) > MaxSize {
-			t.Errorf("a policy has %d characters", size(d))
+		if policySize(d) > MaxSize {
+			t.Errorf("a policy has %d characters", policySize(d))
 		}
 		for _, s := range d.Statement {
 			if strings.HasPrefix(s.Sid, "ReadState") {

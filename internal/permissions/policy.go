@@ -11,7 +11,7 @@ import (
 // MaxSize is how many characters a managed policy may have, white space not counted. IAM has no higher quota.
 const MaxSize = 6144
 
-// A Document is a managed policy, as IAM takes it.
+// A Document is an IAM managed policy in IAM's JSON format.
 type Document struct {
 	Version   string
 	Statement []Statement
@@ -26,13 +26,13 @@ type Statement struct {
 	Condition Conditions `json:",omitempty"`
 }
 
-// Conditions are values by operator and key.
+// Conditions maps a condition operator and a condition key to the values to compare with.
 type Conditions map[string]map[string]List
 
-// List is written without brackets where it has one element, as IAM allows.
+// List is a list of strings in a policy. A single element is written without brackets, as IAM allows.
 type List []string
 
-// MarshalJSON writes a text or a list of texts.
+// MarshalJSON encodes a list of one element as a string, and any other list as an array.
 func (l List) MarshalJSON() ([]byte, error) {
 	if len(l) == 1 {
 		return json.Marshal(l[0])
@@ -40,16 +40,16 @@ func (l List) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]string(l))
 }
 
-// Plan is what a role needs to observe and plan; it allows no change.
-func Plan(s Scope) ([]Document, error) { return pack(s, observing) }
+// Plan returns the policies that a role needs to observe and plan. They allow no change.
+func Plan(s Scope) ([]Document, error) { return packDocuments(s, planGrants) }
 
-// Apply is what a role needs that carries plans out. It begins with what [Plan] gives.
+// Apply returns the policies that a role needs to apply plans. The list starts with the policies of [Plan].
 func Apply(s Scope) ([]Document, error) {
-	plan, err := pack(s, observing)
+	plan, err := packDocuments(s, planGrants)
 	if err != nil {
 		return nil, err
 	}
-	more, err := pack(s, changing)
+	more, err := packDocuments(s, applyGrants)
 	return append(plan, more...), err
 }
 
@@ -65,26 +65,26 @@ func Write(w io.Writer, documents ...Document) error {
 	return nil
 }
 
-// pack writes the statements into as few documents as hold them in this order.
-func pack(s Scope, grants []grant) ([]Document, error) {
+// packDocuments renders the grants, in order, into as few policies as [MaxSize] allows.
+func packDocuments(s Scope, grants []grant) ([]Document, error) {
 	var statements []Statement
 	for _, g := range grants {
-		if statement, applies := g.statement(s); applies {
+		if statement, applies := g.toStatement(s); applies {
 			statements = append(statements, splitStatement(statement)...)
 		}
 	}
 	var documents []Document
 	for _, statement := range statements {
 		if last := len(documents) - 1; last >= 0 {
-			with := documents[last]
-			with.Statement = append(slices.Clip(with.Statement), statement)
-			if size(with) <= MaxSize {
-				documents[last] = with
+			extended := documents[last]
+			extended.Statement = append(slices.Clip(extended.Statement), statement)
+			if policySize(extended) <= MaxSize {
+				documents[last] = extended
 				continue
 			}
 		}
 		alone := Document{"2012-10-17", []Statement{statement}}
-		if n := size(alone); n > MaxSize {
+		if n := policySize(alone); n > MaxSize {
 			return nil, fmt.Errorf("the statement %s has %d characters for that many clusters, and IAM takes %d in a policy; make roles for fewer of them", statement.Sid, n, MaxSize)
 		}
 		documents = append(documents, alone)
@@ -94,7 +94,7 @@ func pack(s Scope, grants []grant) ([]Document, error) {
 
 // splitStatement divides the resources of a statement that does not fit into one policy. It cannot divide conditions.
 func splitStatement(s Statement) []Statement {
-	if len(s.Resource) == 1 || size(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
+	if len(s.Resource) == 1 || policySize(Document{"2012-10-17", []Statement{s}}) <= MaxSize {
 		return []Statement{s}
 	}
 	first := s
@@ -107,19 +107,20 @@ func splitStatement(s Statement) []Statement {
 	return append(splitStatement(first), splitStatement(second)...)
 }
 
-func size(d Document) int {
-	text, _ := json.Marshal(d) // it is made of strings
+// policySize returns the size of a policy as IAM counts it: the characters of its JSON without white space.
+func policySize(d Document) int {
+	text, _ := json.Marshal(d) // cannot fail: a policy contains only strings
 	return len(strings.Join(strings.Fields(string(text)), ""))
 }
 
-// statement writes a grant for a scope; it may have nothing to allow there.
-func (g grant) statement(s Scope) (Statement, bool) {
-	written := Statement{Sid: g.id, Effect: "Allow", Action: slices.DeleteFunc(strings.Fields(g.actions), s.leavesToOthers), Resource: []string{"*"}}
-	if g.on != nil {
-		written.Resource = g.on(s)
+// toStatement renders the grant for a scope. It returns false if no action or no resource is left.
+func (g grant) toStatement(s Scope) (Statement, bool) {
+	statement := Statement{Sid: g.sid, Effect: "Allow", Action: slices.DeleteFunc(strings.Fields(g.actions), s.isExcludedByLifecycle), Resource: []string{"*"}}
+	if g.resources != nil {
+		statement.Resource = g.resources(s)
 	}
-	if g.when != nil {
-		written.Condition = g.when(s)
+	if g.conditions != nil {
+		statement.Condition = g.conditions(s)
 	}
-	return written, len(written.Resource) > 0 && len(written.Action) > 0
+	return statement, len(statement.Resource) > 0 && len(statement.Action) > 0
 }

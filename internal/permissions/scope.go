@@ -9,59 +9,61 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Scope is what a role is for. What is left out is not narrowed: without clusters, the role is for all that there are
-// and will be.
+// Scope is the account and the clusters that a role is for. An empty field does not restrict the policy: without clusters, the
+// role covers all present and future clusters.
 type Scope struct {
 	Account  string
 	Clusters []Cluster
 }
 
-// Cluster is as much as is known of one.
+// Cluster describes a cluster for which a policy is generated. Fields that are unknown may be empty.
 type Cluster struct {
 	Name   string // empty for any
 	Region string
-	// Folder is the cluster's in its state store, as in s3://BUCKET/CLUSTER.
+	// Folder is the URL of the cluster's folder in its state store, as in s3://BUCKET/CLUSTER.
 	Folder string
-	// Elsewhere are the URLs of its folders pki and secrets, where they are not in that one.
+	// Elsewhere maps "pki" and "secrets" to their URLs, if they are outside of Folder.
 	Elsewhere map[string]string
-	// BackupStores are those of its etcd clusters, as URLs.
+	// BackupStores are the URLs of the etcd clusters' backup stores.
 	BackupStores []string
 	// VerifyBackups lets the role that applies read the backups, which hold all Secrets.
 	VerifyBackups bool
-	// DiscoveryStore is the URL of its service account issuer's documents, if it has one.
+	// DiscoveryStore is the URL of the OIDC discovery documents of the service account issuer, if the cluster has one.
 	DiscoveryStore string
-	// Images are the names of those that its instances boot from.
+	// Images are the image names in the instance groups.
 	Images []string
-	// Topology tells what else the manifests name; empty where there are none yet.
+	// Topology has the other resources that the manifests refer to. It is empty if there are no manifests yet.
 	Topology topology.Topology
 	// Lifecycles say which kinds of resource Quorate does not change.
 	Lifecycles topology.LifecycleOverrides
 }
 
-// each collects what there is of every cluster, or of any if none is named.
-func (s Scope) each(of func(Cluster) []string) []string {
+// collectFromClusters calls valuesOf for each cluster, and returns all results sorted and without duplicates. A scope without
+// clusters uses one empty Cluster, which stands for any cluster.
+func (s Scope) collectFromClusters(valuesOf func(Cluster) []string) []string {
 	clusters := s.Clusters
 	if len(clusters) == 0 {
 		clusters = []Cluster{{}}
 	}
 	var all []string
 	for _, c := range clusters {
-		all = append(all, of(c)...)
+		all = append(all, valuesOf(c)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
 }
 
-func (s Scope) names() []string {
-	return slices.DeleteFunc(s.each(func(c Cluster) []string { return []string{c.Name} }), func(name string) bool { return name == "" })
+func (s Scope) clusterNames() []string {
+	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Name} }), func(name string) bool { return name == "" })
 }
 
 func (s Scope) regions() []string {
-	return slices.DeleteFunc(s.each(func(c Cluster) []string { return []string{c.Region} }), func(name string) bool { return name == "" })
+	return slices.DeleteFunc(s.collectFromClusters(func(c Cluster) []string { return []string{c.Region} }), func(name string) bool { return name == "" })
 }
 
-// arn names things of a service in the cluster's region, or of one that knows no regions.
-func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) []string {
+// arnBuilder returns a function that turns a cluster's resource names into ARNs of the service. An unknown region or account
+// becomes "*". Both are omitted where the service's ARNs do not have them.
+func (s Scope) arnBuilder(service string, names func(Cluster) []string) func(Cluster) []string {
 	return func(c Cluster) []string {
 		region := cmp.Or(c.Region, "*")
 		account := cmp.Or(s.Account, "*")
@@ -75,7 +77,7 @@ func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) [
 		var arns []string
 		for _, name := range names(c) {
 			owner := account
-			if s.Account != "" && ownerless(service, name) {
+			if s.Account != "" && hasNoAccountInARN(service, name) {
 				owner = ""
 			}
 			arns = append(arns, strings.Join([]string{"arn", topology.Partition(c.Region), service, region, owner, name}, ":"))
@@ -84,38 +86,44 @@ func (s Scope) arn(service string, names func(Cluster) []string) func(Cluster) [
 	}
 }
 
-// ownerless reports whether AWS leaves the account out of a thing's name: others may have made it.
-func ownerless(service, name string) bool {
-	return service == "ec2" && (strings.HasPrefix(name, "image/") || strings.HasPrefix(name, "snapshot/")) ||
-		service == "ssm" && strings.HasPrefix(name, "parameter/aws/")
+// hasNoAccountInARN reports whether the ARN of a resource has an empty account field. That is so for resources that can belong
+// to another account: images, snapshots and AWS's public parameters.
+func hasNoAccountInARN(service, name string) bool {
+	switch service {
+	case "ec2":
+		return strings.HasPrefix(name, "image/") || strings.HasPrefix(name, "snapshot/")
+	case "ssm":
+		return strings.HasPrefix(name, "parameter/aws/")
+	}
+	return false
 }
 
-// having adds to a pattern the names that it does not cover.
-func having(pattern string, names ...string) []string {
+// patternAndUnmatched returns the pattern, which has one "*", followed by the names that it does not match.
+func patternAndUnmatched(pattern string, names ...string) []string {
 	head, tail, _ := strings.Cut(pattern, "*")
 	covered := func(name string) bool { return strings.HasPrefix(name, head) && strings.HasSuffix(name, tail) }
 	return append([]string{pattern}, slices.DeleteFunc(names, covered)...)
 }
 
-// roles are the names of the cluster's roles, and mostly of its instance profiles. IAM has no room for long ones, which
-// kops cuts.
-func (c Cluster) roles() []string {
+// roleNames returns a pattern for the cluster's IAM roles, which usually also matches its instance profiles. It adds the names
+// that the pattern misses, such as those that kops truncates to IAM's length limit.
+func (c Cluster) roleNames() []string {
 	if c.Name == "" {
 		return []string{"*"}
 	}
 	var names []string
-	for _, of := range []string{"masters", "nodes", "bastions", "apiservers"} {
-		names = append(names, topology.IAMName(of+"."+c.Name))
+	for _, prefix := range []string{"masters", "nodes", "bastions", "apiservers"} {
+		names = append(names, topology.IAMName(prefix+"."+c.Name))
 	}
 	for _, r := range topology.Of[topology.IAMRole](c.Topology) {
 		names = append(names, r.Name)
 	}
-	return having("*."+c.Name, names...)
+	return patternAndUnmatched("*."+c.Name, names...)
 }
 
-// given are the AWS ids that the manifests name, of things that are not the cluster's own, by how such ids begin.
-// Without manifests it may be any.
-func (c Cluster) given(prefix, resourceType string) []string {
+// sharedResources returns "resourceType/ID" for each resource that the manifests refer to by ID and that the cluster does not
+// own. prefix is the start of such IDs, such as "sg". Without manifests it returns a wildcard.
+func (c Cluster) sharedResources(prefix, resourceType string) []string {
 	if c.Topology.Len() == 0 {
 		return []string{resourceType + "/*"}
 	}
@@ -130,16 +138,22 @@ func (c Cluster) given(prefix, resourceType string) []string {
 	return found
 }
 
-// keys are the KMS keys that volumes are encrypted with. IAM cannot name a key by its alias.
-func (c Cluster) keys() []string {
+// kmsKeys returns "key/ID" for each KMS key that encrypts a volume. IAM cannot refer to a key by its alias, so an alias gives
+// "key/*".
+func (c Cluster) kmsKeys() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"key/*"}
 	}
 	var keys []string
 	add := func(key string) {
-		_, id, _ := strings.Cut("/"+key, "key/")
-		if key != "" {
-			keys = append(keys, "key/"+cmp.Or(id, map[bool]string{true: "*", false: key}[strings.Contains(key, "alias/")]))
+		_, idFromARN, _ := strings.Cut(key, "key/")
+		switch {
+		case idFromARN != "":
+			keys = append(keys, "key/"+idFromARN)
+		case strings.Contains(key, "alias/"):
+			keys = append(keys, "key/*")
+		case key != "":
+			keys = append(keys, "key/"+key)
 		}
 	}
 	for _, v := range topology.Of[topology.Volume](c.Topology) {
@@ -153,8 +167,9 @@ func (c Cluster) keys() []string {
 	return keys
 }
 
-// certificates are those of ACM that load balancers show.
-func (c Cluster) certificates() []string {
+// acmCertificates returns "certificate/ID" for each ACM certificate of a load balancer listener, or a wildcard without
+// manifests.
+func (c Cluster) acmCertificates() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"certificate/*"}
 	}
@@ -175,8 +190,8 @@ func (c Cluster) certificates() []string {
 	return found
 }
 
-// logs are the buckets into which load balancers write who called.
-func (c Cluster) logs() []string {
+// accessLogBuckets returns the buckets that receive the load balancers' access logs, or a wildcard without manifests.
+func (c Cluster) accessLogBuckets() []string {
 	if c.Topology.Len() == 0 {
 		return []string{"*"}
 	}
@@ -190,25 +205,26 @@ func (c Cluster) logs() []string {
 	return slices.DeleteFunc(found, func(bucket string) bool { return bucket == "" })
 }
 
-// images are the parameters of Systems Manager that have the ids of images: the public ones, and those that the manifests
-// name. Any other may be a secret.
-func (c Cluster) images() []string {
+// imageParameters returns the SSM parameters that hold image IDs: AWS's public ones, and those that the manifests name. Other
+// parameters are not granted, because they may hold secrets.
+func (c Cluster) imageParameters() []string {
 	found := []string{"parameter/aws/service/*"}
 	for _, image := range c.Images {
 		if name, is := strings.CutPrefix(image, "ssm:"); is {
-			found = append(found, having(found[0], "parameter/"+strings.TrimPrefix(name, "/"))[1:]...)
+			found = append(found, patternAndUnmatched(found[0], "parameter/"+strings.TrimPrefix(name, "/"))[1:]...)
 		}
 	}
 	return found
 }
 
-// store is the cluster's folder as S3 names it, and the one beside it where Quorate keeps what kops does not know.
-func (c Cluster) store() (folder, beside string) {
+// stateFolders returns the cluster's folder in the state store, and Quorate's folder for the cluster under .quorate. Both have
+// the form BUCKET/PATH, with wildcards for unknown parts.
+func (c Cluster) stateFolders() (folder, quorateFolder string) {
 	folder = cmp.Or(strings.Trim(strings.TrimPrefix(c.Folder, "s3://"), "/"), "*/"+cmp.Or(c.Name, "*"))
 	return folder, topology.NoteURL(folder, cmp.Or(c.Name, "*"))
 }
 
-// secretStores are the patterns of all that is in a keyStore or secretStore outside of the cluster's folder.
+// secretStores returns patterns for all objects in a keyStore or secretStore outside of the cluster's folder.
 func (c Cluster) secretStores() (names []string) {
 	for _, url := range c.Elsewhere {
 		names = append(names, strings.TrimPrefix(url, "s3://")+"/*")
@@ -216,10 +232,10 @@ func (c Cluster) secretStores() (names []string) {
 	return names
 }
 
-// elsewhere are the objects that kops keeps outside of the cluster's folder: the documents of an issuer of tokens, and those
-// control files of etcd-manager whose names end so.
-func (c Cluster) elsewhere(control string) []string {
-	names := c.published()
+// externalObjects returns patterns for the objects that kops writes outside of the cluster's folder: the OIDC discovery
+// documents, and the file control/etcd-CONTROL in each external backup store.
+func (c Cluster) externalObjects(control string) []string {
+	names := c.discoveryObjects()
 	for _, store := range c.BackupStores {
 		if !strings.HasPrefix(store, c.Folder+"/backups/etcd/") {
 			names = append(names, path.Join(strings.TrimPrefix(store, "s3://"), "control/etcd-"+control))
@@ -228,7 +244,7 @@ func (c Cluster) elsewhere(control string) []string {
 	return names
 }
 
-// backupObjects are etcd-manager's backups, if they are to be read.
+// backupObjects returns patterns for etcd-manager's backups, or none unless VerifyBackups is set.
 func (c Cluster) backupObjects() (names []string) {
 	for _, store := range c.BackupStores {
 		if folder := strings.TrimPrefix(store, "s3://"); c.VerifyBackups {
@@ -238,7 +254,8 @@ func (c Cluster) backupObjects() (names []string) {
 	return names
 }
 
-// restoreCommands are Quorate's commands for etcd-manager in backup stores outside of the cluster's folder.
+// restoreCommands returns patterns for Quorate's restore commands to etcd-manager, in backup stores outside of the cluster's
+// folder.
 func (c Cluster) restoreCommands() (names []string) {
 	for _, store := range c.BackupStores {
 		if !strings.HasPrefix(store, c.Folder+"/") {
@@ -248,24 +265,25 @@ func (c Cluster) restoreCommands() (names []string) {
 	return names
 }
 
-// verifications is the document with the results of verified backups, if there is one.
-func (c Cluster) verifications() []string {
-	if _, kept := c.store(); c.VerifyBackups {
-		return []string{kept + "/backups.json"}
+// verificationObjects returns the document with the results of backup verifications, or none unless VerifyBackups is set.
+func (c Cluster) verificationObjects() []string {
+	if !c.VerifyBackups {
+		return nil
 	}
-	return nil
+	_, quorateFolder := c.stateFolders()
+	return []string{quorateFolder + "/backups.json"}
 }
 
-// published are the documents of an issuer of tokens, if they are in a bucket.
-func (c Cluster) published() []string {
+// discoveryObjects returns patterns for the OIDC discovery documents of the service account issuer, if they are in S3.
+func (c Cluster) discoveryObjects() []string {
 	if folder, inS3 := strings.CutPrefix(c.DiscoveryStore, "s3://"); inS3 {
 		return []string{path.Join(folder, ".well-known/*"), path.Join(folder, "openid/*")}
 	}
 	return nil
 }
 
-// buckets replaces each object by its bucket.
-func buckets(objects []string) []string {
+// bucketsOf replaces each BUCKET/KEY by its bucket, in place, and returns the slice.
+func bucketsOf(objects []string) []string {
 	for i, name := range objects {
 		objects[i], _, _ = strings.Cut(name, "/")
 	}

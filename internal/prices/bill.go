@@ -7,28 +7,28 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// HoursPerMonth is how AWS's own calculator turns an hour into a month: 365 · 24 / 12.
+// HoursPerMonth is 365 · 24 / 12, as in the AWS Pricing Calculator.
 const HoursPerMonth = 730
 
-// A Bill is what a topology costs in a month in which nothing changes.
+// A Bill is the monthly cost of a topology, assuming that nothing changes during the month.
 type Bill []Line
 
-// A Line is one part of the bill of a resource.
+// A Line is one item of a bill. A resource can have several.
 type Line struct {
-	// Ref is zero for what no single resource costs.
+	// Ref is the resource that causes the cost. It is zero for costs of the whole cluster, such as traffic between zones.
 	Ref topology.Ref
-	// What is priced: "3 × m5.large on demand".
+	// What describes the item, such as "3 × m5.large on demand".
 	What string
-	// Monthly is in the bill's currency, and no number where a price is unknown.
+	// Monthly is the cost in the region's currency. It is NaN if the price is unknown.
 	Monthly float64
-	// Note says what makes the price an estimate, or why it is unknown; empty otherwise.
+	// Note says why the cost is an estimate or unknown. It is empty otherwise.
 	Note string
 }
 
-// Known reports whether there is a price.
+// Known reports whether the line's price is known.
 func (l Line) Known() bool { return !math.IsNaN(l.Monthly) }
 
-// Total is the sum of what is known.
+// Total returns the sum of the lines whose price is known.
 func (b Bill) Total() float64 {
 	var sum float64
 	for _, l := range b {
@@ -39,5 +39,5 @@ func (b Bill) Total() float64 {
 	return sum
 }
 
-// Unknown lists the lines without a price.
+// Unknown returns the lines whose price is unknown.
 func (b Bill) Unknown() []Line { return slices.DeleteFunc(slices.Clone(b), Line.Known) }

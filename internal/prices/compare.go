@@ -8,68 +8,67 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Comparison is what a plan does to the bill. The zero value compares nothing.
+// A Comparison has the bills before and after a plan. The zero value means that the plan was not priced.
 type Comparison struct {
 	Region   string
 	Currency string
-	// Priced says of when the prices are, or that there are none.
+	// Priced is a phrase that gives the date of the prices, and says which are missing.
 	Priced string
-	// Now is what is there; After is the same when the plan is carried out, its groups of
-	// the size they have now within their bounds.
+	// Now is the bill of the existing resources. After is the bill once the plan is applied, with each group at its current
+	// size, clamped to its new minimum and maximum.
 	Now, After Bill
 	// Least and Most are After with every group at its minimum and at its maximum.
 	Least, Most Bill
 }
 
-// Compare prices both sides of a plan. What is kept is paid for afterwards too, although
-// it is no longer wanted.
+// Compare prices the existing resources (have) and the desired ones (want). kept lists existing resources that are no longer
+// desired but that the plan does not delete. They stay on the bill.
 func (t Table) Compare(region string, want, have topology.Topology, kept []topology.Ref, instances []topology.Instance) Comparison {
 	running := Running(instances)
-	var stays []topology.Resource
+	var keptResources []topology.Resource
 	for _, ref := range kept {
 		if r, found := have.Get(ref); found {
-			stays = append(stays, r)
+			keptResources = append(keptResources, r)
 		}
 	}
-	priced := func(sizes Sizes) Bill { return t.Monthly(region, want, sizes, stays...) }
+	billAfter := func(sizes Sizes) Bill { return t.Monthly(region, want, sizes, keptResources...) }
 	return Comparison{
-		Region: region, Currency: currencyOf(region), Priced: t.Regions[region].priced(region),
+		Region: region, Currency: currencyOf(region), Priced: t.Regions[region].describePriceDates(region),
 		Now:   t.Monthly(region, have, running),
-		After: priced(Within(want, running)),
-		Least: priced(sized(want, func(g topology.AutoScalingGroup) int { return g.Min })),
-		Most:  priced(sized(want, func(g topology.AutoScalingGroup) int { return g.Max })),
+		After: billAfter(Within(want, running)),
+		Least: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Min })),
+		Most:  billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Max })),
 	}
 }
 
-// IsZero reports that nothing was compared.
+// IsZero reports whether c is the zero value.
 func (c Comparison) IsZero() bool { return c.Region == "" }
 
-// priced tells the age of a region's prices in words.
-func (r Region) priced(name string) string {
-	instances := len(r.Instances.Prices) > 0
-	rest := len(r.Rates.Prices) > 0
-	how := "; quorate prices refresh --region " + name + " fetches them"
+// describePriceDates returns a phrase that gives the date of the region's prices, and says which are missing.
+func (r Region) describePriceDates(name string) string {
+	hasInstances := len(r.Instances.Prices) > 0
+	hasRates := len(r.Rates.Prices) > 0
 	switch {
-	case instances && rest && r.Instances.Date == r.Rates.Date:
+	case hasInstances && hasRates && r.Instances.Date == r.Rates.Date:
 		return fmt.Sprintf("%s list prices of %s", name, r.Rates.Date)
-	case instances && rest:
+	case hasInstances && hasRates:
 		return fmt.Sprintf("%s list prices, instances of %s and the rest of %s", name, r.Instances.Date, r.Rates.Date)
-	case instances:
-		return fmt.Sprintf("%s list prices of instances of %s; none of volumes, load balancers, gateways and addresses are known", name, r.Instances.Date) + how
-	case rest:
-		return fmt.Sprintf("%s list prices of %s; none of instances are known", name, r.Rates.Date) + how
+	case hasInstances:
+		return fmt.Sprintf("%s list prices of instances of %s; none of volumes, load balancers, gateways and addresses are known", name, r.Instances.Date)
+	case hasRates:
+		return fmt.Sprintf("%s list prices of %s; none of instances are known", name, r.Rates.Date)
 	}
-	return "no prices of " + name + " are known" + how
+	return "no prices of " + name + " are known"
 }
 
-// A Row is one thing on both bills: Now and After are nil where it is not, and the rest is of what is there last.
+// A Row pairs the lines of one item before and after a plan. Now or After is nil if that bill lacks the item. The embedded
+// Line is After, or Now if the plan removes the item.
 type Row struct {
 	Line
 	Now, After *Line
 }
 
-// Rows pairs the lines of now and after by resource and by what is priced, in the order
-// of references.
+// Rows pairs the lines of Now and After that have the same resource and description, and sorts them by both.
 func (c Comparison) Rows() []Row {
 	var rows []Row
 	for i, l := range c.Now {
@@ -81,7 +80,8 @@ func (c Comparison) Rows() []Row {
 			at = len(rows)
 			rows = append(rows, Row{})
 		}
-		rows[at].Line, rows[at].After = l, &c.After[i]
+		rows[at].Line = l
+		rows[at].After = &c.After[i]
 	}
 	slices.SortFunc(rows, func(a, b Row) int { return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.What, b.What)) })
 	return rows

@@ -51,9 +51,9 @@ func TestAComparisonTellsTheAgeOfItsPrices(t *testing.T) {
 	}{
 		"of two days":       {whole, "r list prices, instances of 2026-01-02 and the rest of 2026-01-03"},
 		"of one day":        {Region{Instances: whole.Rates, Rates: whole.Rates}, "r list prices of 2026-01-03"},
-		"of instances only": {Region{Instances: whole.Instances}, "r list prices of instances of 2026-01-02; none of volumes, load balancers, gateways and addresses are known; quorate prices refresh --region r fetches them"},
-		"of all but these":  {Region{Rates: whole.Rates}, "r list prices of 2026-01-03; none of instances are known; quorate prices refresh --region r fetches them"},
-		"none":              {Region{}, "no prices of r are known; quorate prices refresh --region r fetches them"},
+		"of instances only": {Region{Instances: whole.Instances}, "r list prices of instances of 2026-01-02; none of volumes, load balancers, gateways and addresses are known"},
+		"of all but these":  {Region{Rates: whole.Rates}, "r list prices of 2026-01-03; none of instances are known"},
+		"none":              {Region{}, "no prices of r are known"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := Table{map[string]Region{"r": c.region}}.Compare("r", made(t), made(t), nil, nil).Priced

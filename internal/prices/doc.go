@@ -1,6 +1,6 @@
-// Package prices answers: what does a topology cost a month?
+// Package prices estimates the monthly cost of a topology.
 //
-// Start with [Table.Compare], which prices both sides of a plan, or with [Table.Monthly], which prices one. A [Table]
-// is a file of list prices by region. One is embedded ([Bundled]), so that a plan needs no request. A price that the table
-// does not have is unknown. It never becomes zero, nor the price of another region.
+// Start with [Table.Compare], which prices the cluster before and after a plan, or with [Table.Monthly], which prices one
+// topology. A [Table] has AWS list prices by region. [Bundled] returns the embedded table, so a plan needs no request for
+// prices; `make prices` updates it. A price that the table lacks is unknown. It is never taken as zero, or from another region.
 package prices

@@ -11,34 +11,35 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Sizes says how many instances each group has, by instance type. The empty type stands
-// for instances of whatever type the group's template says.
+// Sizes has the number of instances of each Auto Scaling group, by instance type. The empty type stands for the type that the
+// group would launch.
 type Sizes map[topology.Ref]map[string]int
 
-// Running counts the instances of each group that are there to stay.
+// Running counts the instances of each group, except those that are stopping, terminating or being detached.
 func Running(instances []topology.Instance) Sizes {
 	sizes := Sizes{}
-	for _, m := range instances {
-		if m.Group.IsZero() || m.Gone() {
+	for _, instance := range instances {
+		if instance.Group.IsZero() || instance.Gone() {
 			continue
 		}
-		if sizes[m.Group] == nil {
-			sizes[m.Group] = map[string]int{}
+		if sizes[instance.Group] == nil {
+			sizes[instance.Group] = map[string]int{}
 		}
-		sizes[m.Group][m.InstanceType]++
+		sizes[instance.Group][instance.InstanceType]++
 	}
 	return sizes
 }
 
-// Within is the sizes that the wanted groups settle at: what runs now, forced between the
-// bounds; a new group begins at its minimum.
+// Within returns the size that each desired group will have: its current size, clamped to its minimum and maximum. A new group
+// starts at its minimum.
 func Within(want topology.Topology, running Sizes) Sizes {
-	return sized(want, func(g topology.AutoScalingGroup) int {
-		return max(g.Min, min(g.Max, running.of(g.Ref())))
+	return sizeGroups(want, func(g topology.AutoScalingGroup) int {
+		return max(g.Min, min(g.Max, running.instanceCount(g.Ref())))
 	})
 }
 
-func sized(t topology.Topology, size func(topology.AutoScalingGroup) int) Sizes {
+// sizeGroups returns size(g) instances for each group g, of the type that the group would launch.
+func sizeGroups(t topology.Topology, size func(topology.AutoScalingGroup) int) Sizes {
 	sizes := Sizes{}
 	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
 		sizes[g.Ref()] = map[string]int{"": size(g)}
@@ -46,92 +47,98 @@ func sized(t topology.Topology, size func(topology.AutoScalingGroup) int) Sizes 
 	return sizes
 }
 
-func (s Sizes) of(group topology.Ref) (sum int) {
+func (s Sizes) instanceCount(group topology.Ref) (sum int) {
 	for _, n := range s[group] {
 		sum += n
 	}
 	return sum
 }
 
-// group prices a group's instances, and what each of them brings along.
-func (in *invoice) group(g topology.AutoScalingGroup) {
-	template, _ := topology.Find[topology.LaunchTemplate](in.topology, g.LaunchTemplate)
-	n := in.sizes.of(g.Ref())
+// addGroup adds the lines for a group's instances, their EBS volumes and their public addresses.
+func (b *billBuilder) addGroup(g topology.AutoScalingGroup) {
+	template, _ := topology.Find[topology.LaunchTemplate](b.topology, g.LaunchTemplate)
+	n := b.sizes.instanceCount(g.Ref())
 	if n == 0 {
 		return
 	}
-	in.fleet(g, template, n)
+	b.addGroupInstances(g, template, n)
 	for _, d := range template.BlockDevices {
 		if d.Ephemeral == "" {
 			volume := topology.Volume{Type: d.Type, SizeGiB: d.SizeGiB, IOPS: d.IOPS, Throughput: d.Throughput}
-			in.add(g.Ref(), fmt.Sprintf("%d × %s, %s", n, d.Device, sizeOf(volume)), float64(n)*in.region.volume(volume), "")
+			b.addLine(g.Ref(), fmt.Sprintf("%d × %s, %s", n, d.Device, describeVolume(volume)), float64(n)*b.region.monthlyVolumePrice(volume), "")
 		}
 	}
 	if template.AssociatePublicIP {
-		in.addresses(g.Ref(), n)
+		b.addPublicAddresses(g.Ref(), n)
 	}
 }
 
-// fleet prices n instances by type. Of each type those on demand are counted first, so
-// that spot instances, which have a ceiling, are never taken for fewer than they are.
-func (in *invoice) fleet(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) {
-	spot, ceiling := market(g, t, n)
-	fixed := n - spot
-	counts := in.sizes[g.Ref()]
-	for _, kind := range slices.Sorted(maps.Keys(counts)) {
-		m := instances{fixed: min(fixed, counts[kind]), instanceType: cmp.Or(kind, t.InstanceType), ceiling: ceiling}
-		m.spot = counts[kind] - m.fixed
-		fixed -= m.fixed
-		if kind == "" && len(g.Mixed.Overrides) > 0 {
-			m.instanceType = in.chosen(g.Mixed)
+// addGroupInstances adds the lines for a group's n instances, by instance type. It does not know which of them are spot
+// instances, so it assigns the group's on-demand count to the types in alphabetical order, and prices the rest as spot.
+func (b *billBuilder) addGroupInstances(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) {
+	spot, maxSpotPrice := spotCountAndMaxPrice(g, t, n)
+	onDemandLeft := n - spot
+	counts := b.sizes[g.Ref()]
+	for _, instanceType := range slices.Sorted(maps.Keys(counts)) {
+		batch := instanceBatch{
+			instanceType: cmp.Or(instanceType, t.InstanceType),
+			onDemand:     min(onDemandLeft, counts[instanceType]),
+			maxSpotPrice: maxSpotPrice,
 		}
-		in.instances(g.Ref(), t.Tenancy, m)
+		batch.spot = counts[instanceType] - batch.onDemand
+		onDemandLeft -= batch.onDemand
+		if instanceType == "" && len(g.Mixed.Overrides) > 0 {
+			batch.instanceType = b.onDemandInstanceType(g.Mixed)
+		}
+		b.addInstances(g.Ref(), t.Tenancy, batch)
 	}
 }
 
-// market tells how many of n instances AWS may take back, and what such an instance costs an
-// hour at most; zero for the price on demand.
-func market(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) (spot int, ceiling float64) {
+// spotCountAndMaxPrice returns how many of a group's n instances are spot instances, and their maximum hourly price in US
+// dollars. A maxPrice of zero means the on-demand price.
+func spotCountAndMaxPrice(g topology.AutoScalingGroup, t topology.LaunchTemplate, n int) (spot int, maxPrice float64) {
 	switch {
 	case !g.Mixed.IsZero():
-		// What is left of an instance is rounded up to one on demand (Auto Scaling user
-		// guide, "Allocation strategies for multiple instance types").
-		return n - g.Mixed.OnDemand(n), dollars(g.Mixed.SpotMaxPrice)
+		// A fraction of an instance is rounded up to an on-demand instance (Auto Scaling user guide, "Allocation strategies
+		// for multiple instance types").
+		return n - g.Mixed.OnDemand(n), parseMaxPrice(g.Mixed.SpotMaxPrice)
 	case t.Spot != topology.SpotOptions{}:
-		return n, dollars(t.Spot.MaxPrice)
+		return n, parseMaxPrice(t.Spot.MaxPrice)
 	}
 	return 0, 0
 }
 
-// instances are some of a group's instances, all of one type.
-type instances struct {
-	instanceType string // empty if unknown
-	fixed, spot  int
-	ceiling      float64
+// An instanceBatch counts the instances of one type in a group.
+type instanceBatch struct {
+	instanceType   string // empty if unknown
+	onDemand, spot int
+	maxSpotPrice   float64
 }
 
-// chosen is the type of a list that a group launches on demand: the first, or the
-// cheapest if price decides; empty where types only have to meet requirements.
-func (in *invoice) chosen(m topology.MixedInstances) string {
+// onDemandInstanceType returns the type that a mixed instances policy launches on demand: the first override, or the cheapest
+// with the lowest-price strategy. It returns "" if the policy only has instance requirements, or if the cheapest is unknown.
+func (b *billBuilder) onDemandInstanceType(m topology.MixedInstances) string {
 	if m.OnDemandStrategy != topology.OnDemandLowestPrice {
 		return m.Overrides[0].InstanceType
 	}
 	var best string
 	for _, o := range m.Overrides {
-		price := in.region.instance(o.InstanceType)
+		price := b.region.hourlyInstancePrice(o.InstanceType)
 		if math.IsNaN(price) {
 			return ""
 		}
-		if best == "" || price < in.region.instance(best) {
+		if best == "" || price < b.region.hourlyInstancePrice(best) {
 			best = o.InstanceType
 		}
 	}
 	return best
 }
 
-func (in *invoice) instances(group topology.Ref, tenancy string, m instances) {
-	hourly := in.region.instance(m.instanceType)
-	name := m.instanceType
+// addInstances adds one line for the on-demand instances of a batch, and one for its spot instances. Spot instances get their
+// highest possible price.
+func (b *billBuilder) addInstances(group topology.Ref, tenancy string, batch instanceBatch) {
+	hourly := b.region.hourlyInstancePrice(batch.instanceType)
+	name := batch.instanceType
 	note := ""
 	if name == "" {
 		name = "instance"
@@ -141,23 +148,23 @@ func (in *invoice) instances(group topology.Ref, tenancy string, m instances) {
 		hourly = math.NaN()
 		note = "the table has prices of shared tenancy only, and this is " + tenancy
 	}
-	if m.fixed > 0 {
-		in.add(group, fmt.Sprintf("%d × %s on demand", m.fixed, name), HoursPerMonth*hourly*float64(m.fixed), note)
+	if batch.onDemand > 0 {
+		b.addLine(group, fmt.Sprintf("%d × %s on demand", batch.onDemand, name), HoursPerMonth*hourly*float64(batch.onDemand), note)
 	}
-	if m.spot == 0 {
+	if batch.spot == 0 {
 		return
 	}
-	if m.ceiling > 0 && in.currency == "USD" {
-		hourly = min(hourly, m.ceiling)
+	if batch.maxSpotPrice > 0 && b.currency == "USD" {
+		hourly = min(hourly, batch.maxSpotPrice)
 	}
 	if note == "" && !math.IsNaN(hourly) {
 		note = "spot prices move; this is the most it can be"
 	}
-	in.add(group, fmt.Sprintf("%d × %s spot, up to", m.spot, name), HoursPerMonth*hourly*float64(m.spot), note)
+	b.addLine(group, fmt.Sprintf("%d × %s spot, up to", batch.spot, name), HoursPerMonth*hourly*float64(batch.spot), note)
 }
 
-// dollars reads a price that AWS takes as text; what is no number sets no limit.
-func dollars(text string) float64 {
-	value, _ := strconv.ParseFloat(text, 64) // zero for no ceiling
+// parseMaxPrice parses a maximum spot price. It returns zero, which means no limit, if the text is not a number.
+func parseMaxPrice(text string) float64 {
+	value, _ := strconv.ParseFloat(text, 64)
 	return value
 }

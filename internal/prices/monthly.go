@@ -8,59 +8,57 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// invoice is a bill in the making.
-type invoice struct {
-	region   Region
-	name     string // of the region
-	currency string
-	topology topology.Topology
-	sizes    Sizes
-	lines    []Line
+// A billBuilder collects the lines of a [Bill].
+type billBuilder struct {
+	region     Region
+	regionName string
+	currency   string
+	topology   topology.Topology
+	sizes      Sizes
+	lines      []Line
 }
 
-// Monthly prices the cluster's own resources in a month in which nothing changes, and others that are paid for, too; what
-// is shared is paid by its owner. It holds no data that leaves the region or crosses a NAT gateway, and nothing that
-// is billed by request.
-func (t Table) Monthly(region string, what topology.Topology, sizes Sizes, others ...topology.Resource) Bill {
-	in := &invoice{region: t.Regions[region], name: region, currency: currencyOf(region), topology: what, sizes: sizes}
-	for _, r := range what.All() {
+// Monthly returns the monthly bill of the resources that the cluster owns, plus the resources in others. Shared resources are
+// left out, because their owner pays for them. So are per-request charges, and data that leaves the region or crosses a NAT gateway.
+func (t Table) Monthly(region string, resources topology.Topology, sizes Sizes, others ...topology.Resource) Bill {
+	b := &billBuilder{region: t.Regions[region], regionName: region, currency: currencyOf(region), topology: resources, sizes: sizes}
+	for _, r := range resources.All() {
 		if topology.Owner(r) == topology.Owned {
-			in.resource(r)
+			b.addResource(r)
 		}
 	}
 	for _, r := range others {
-		in.resource(r)
+		b.addResource(r)
 	}
-	in.traffic()
-	return in.lines
+	b.addCrossZoneTraffic()
+	return b.lines
 }
 
-// resource prices one resource by its type. The kinds without a case cost nothing by
-// themselves, which [free] lists.
-func (in *invoice) resource(r topology.Resource) {
+// addResource adds the lines of one resource. A kind without a case here gets an unknown price, unless it is in [freeKinds].
+func (b *billBuilder) addResource(r topology.Resource) {
 	switch r := r.(type) {
 	case topology.AutoScalingGroup:
-		in.group(r)
+		b.addGroup(r)
 	case topology.Volume:
-		in.add(r.Ref(), sizeOf(r), in.region.volume(r), "")
+		b.addLine(r.Ref(), describeVolume(r), b.region.monthlyVolumePrice(r), "")
 	case topology.LoadBalancer:
-		in.loadBalancer(r)
+		b.addLoadBalancer(r)
 	case topology.ClassicELB:
-		in.classicELB(r)
+		b.addClassicELB(r)
 	case topology.NATGateway:
-		in.add(r.Ref(), "NAT gateway, without data processing", in.region.hourly(NATGatewayHour), "")
+		b.addLine(r.Ref(), "NAT gateway, without data processing", b.region.monthlyFromHourlyRate(NATGatewayHour), "")
 	case topology.ElasticIP:
-		in.addresses(r.Ref(), 1)
+		b.addPublicAddresses(r.Ref(), 1)
 	default:
-		if !slices.Contains(free, r.Ref().Kind) {
-			in.add(r.Ref(), string(r.Ref().Kind), math.NaN(), "this version does not know what it costs")
+		if !slices.Contains(freeKinds, r.Ref().Kind) {
+			b.addLine(r.Ref(), string(r.Ref().Kind), math.NaN(), "this version does not know what it costs")
 		}
 	}
 }
 
-// free are the kinds without a price of their own. Their data, requests and queries are billed apart, as alarms and the
-// objects of a state store are: in cents for a cluster.
-var free = []topology.Kind{
+// freeKinds are the kinds that get no line. Their data, requests and queries are billed separately, as are alarms and the objects
+// in a state store, but that comes to cents per cluster.
+var freeKinds = []topology.Kind{
 	topology.KindDHCPOptions, topology.KindVPC, topology.KindInternetGateway, topology.KindVPCCIDR, topology.KindEgressOnlyGateway,
 	topology.KindSubnet, topology.KindRouteTable, topology.KindSecurityGroup, topology.KindSecurityGroupRule, topology.KindOIDCProvider,
 	topology.KindIAMRole, topology.KindInstanceProfile, topology.KindKeyPair, topology.KindQueue, topology.KindEventRule,
@@ -70,49 +68,49 @@ var free = []topology.Kind{
 	topology.KindLifecycleHook, topology.KindScalingPolicy, topology.KindScheduledAction, topology.KindAlarm,
 }
 
-// loadBalancer prices the hours, the capacity units as a guess, and the addresses of a
-// public one, of which those that are elastic IPs of the cluster have their own line.
-func (in *invoice) loadBalancer(l topology.LoadBalancer) {
-	in.add(l.Ref(), "network load balancer", in.region.hourly(NetworkLBHour), "")
-	in.add(l.Ref(), "1 capacity unit", in.region.hourly(NetworkLBUnit), "an estimate: a quiet API stays below one unit")
+// addLoadBalancer adds the hourly charge, an estimate of one capacity unit, and the public addresses of an internet-facing load
+// balancer. Elastic IPs that are in the topology are not counted here, because they have their own lines.
+func (b *billBuilder) addLoadBalancer(l topology.LoadBalancer) {
+	b.addLine(l.Ref(), "network load balancer", b.region.monthlyFromHourlyRate(NetworkLBHour), "")
+	b.addLine(l.Ref(), "1 capacity unit", b.region.monthlyFromHourlyRate(NetworkLBUnit), "an estimate: a quiet API stays below one unit")
 	if l.Internal {
 		return
 	}
 	var n int
 	for _, m := range l.Subnets {
-		if _, counted := in.topology.Get(m.Allocation); !counted {
+		if _, counted := b.topology.Get(m.Allocation); !counted {
 			n++
 		}
 	}
-	in.addresses(l.Ref(), n)
+	b.addPublicAddresses(l.Ref(), n)
 }
 
-// classicELB prices the hours, and an address in each zone of a public one; data is billed
-// by the byte.
-func (in *invoice) classicELB(l topology.ClassicELB) {
-	in.add(l.Ref(), "classic load balancer, without data processing", in.region.hourly(ClassicLBHour), "")
+// addClassicELB adds the hourly charge, and one public address per subnet if the load balancer is internet-facing. Data
+// processing is left out.
+func (b *billBuilder) addClassicELB(l topology.ClassicELB) {
+	b.addLine(l.Ref(), "classic load balancer, without data processing", b.region.monthlyFromHourlyRate(ClassicLBHour), "")
 	if !l.Internal {
-		in.addresses(l.Ref(), len(l.Subnets))
+		b.addPublicAddresses(l.Ref(), len(l.Subnets))
 	}
 }
 
-func (in *invoice) addresses(ref topology.Ref, n int) {
+func (b *billBuilder) addPublicAddresses(ref topology.Ref, n int) {
 	if n > 0 {
-		in.add(ref, fmt.Sprintf("%d × public IPv4 address", n), float64(n)*in.region.hourly(PublicIPv4Hour), "")
+		b.addLine(ref, fmt.Sprintf("%d × public IPv4 address", n), float64(n)*b.region.monthlyFromHourlyRate(PublicIPv4Hour), "")
 	}
 }
 
-// trafficPerInstance is a guess at what one instance's control traffic (kubelets, watches,
-// etcd's replication) comes to, in GiB a month; about 8 KiB a second.
+// trafficPerInstance estimates one instance's control traffic (kubelets, watches, etcd replication) in GiB per month. That is
+// about 8 KiB per second.
 const trafficPerInstance = 20
 
-// traffic guesses at the bytes between zones: if instances talk to all alike, the share
-// that crosses is one less than the zones, of the zones. Both ends pay.
-func (in *invoice) traffic() {
+// addCrossZoneTraffic adds an estimate of the traffic between zones. If traffic is spread evenly over z zones, a share of
+// (z-1)/z crosses a zone boundary. AWS charges both the sender and the receiver.
+func (b *billBuilder) addCrossZoneTraffic() {
 	zones := map[string]bool{}
 	n := 0
-	for _, g := range topology.Of[topology.AutoScalingGroup](in.topology) {
-		size := in.sizes.of(g.Ref())
+	for _, g := range topology.Of[topology.AutoScalingGroup](b.topology) {
+		size := b.sizes.instanceCount(g.Ref())
 		if size == 0 {
 			continue
 		}
@@ -125,19 +123,20 @@ func (in *invoice) traffic() {
 		return
 	}
 	crossing := float64(n*trafficPerInstance) * float64(len(zones)-1) / float64(len(zones))
-	in.add(topology.Ref{}, fmt.Sprintf("%.0f GiB between zones", crossing), 2*crossing*in.region.rate(CrossZoneTraffic),
+	b.addLine(topology.Ref{}, fmt.Sprintf("%.0f GiB between zones", crossing), 2*crossing*b.region.lookupRate(CrossZoneTraffic),
 		fmt.Sprintf("an estimate: %d GiB of control traffic for each of %d instances; what workloads send is not in it", trafficPerInstance, n))
 }
 
-func (in *invoice) add(ref topology.Ref, what string, monthly float64, note string) {
+// addLine appends a line. If the price is unknown and there is no note, it adds one that says so.
+func (b *billBuilder) addLine(ref topology.Ref, description string, monthly float64, note string) {
 	if math.IsNaN(monthly) && note == "" {
-		note = "the table has no price of it in " + in.name
+		note = "the table has no price of it in " + b.regionName
 	}
-	in.lines = append(in.lines, Line{ref, what, monthly, note})
+	b.lines = append(b.lines, Line{Ref: ref, What: description, Monthly: monthly, Note: note})
 }
 
-// sizeOf says what a volume is paid by.
-func sizeOf(v topology.Volume) string {
+// describeVolume lists the attributes that determine a volume's price, such as "20 GiB gp3 3000 IOPS 125 MiB/s".
+func describeVolume(v topology.Volume) string {
 	text := fmt.Sprintf("%d GiB %s", v.SizeGiB, v.Type)
 	if v.IOPS > 0 {
 		text += fmt.Sprintf(" %d IOPS", v.IOPS)
@@ -148,26 +147,28 @@ func sizeOf(v topology.Volume) string {
 	return text
 }
 
-// volume is the price of a volume. Requests to a standard volume are billed one by one and are not part of it. With a gp3
-// volume come 3,000 IOPS and 125 MiB/s (EBS user guide, "General Purpose SSD volumes").
-func (r Region) volume(v topology.Volume) float64 {
-	size := float64(v.SizeGiB) * r.rate(Rate(v.Type+"/gib"))
+// monthlyVolumePrice returns the cost of a volume, without the per-request charges of the type standard. A gp3 volume includes
+// 3,000 IOPS and 125 MiB/s (EBS user guide, "General Purpose SSD volumes").
+func (r Region) monthlyVolumePrice(v topology.Volume) float64 {
+	size := float64(v.SizeGiB) * r.lookupRate(Rate(v.Type+"/gib"))
 	switch v.Type {
 	case "gp3":
-		return size + r.above(GP3IOPS, v.IOPS, 3000) + r.above(GP3Throughput, v.Throughput, 125)
+		return size + r.priceAboveBaseline(GP3IOPS, v.IOPS, 3000) + r.priceAboveBaseline(GP3Throughput, v.Throughput, 125)
 	case "io1":
-		return size + r.above(IO1IOPS, v.IOPS, 0)
+		return size + r.priceAboveBaseline(IO1IOPS, v.IOPS, 0)
 	case "io2":
-		return size + r.above(IO2IOPS, min(v.IOPS, 32000), 0) + r.above(IO2IOPSAbove32k, min(v.IOPS, 64000), 32000) + r.above(IO2IOPSAbove64k, v.IOPS, 64000)
+		return size + r.priceAboveBaseline(IO2IOPS, min(v.IOPS, 32000), 0) +
+			r.priceAboveBaseline(IO2IOPSAbove32k, min(v.IOPS, 64000), 32000) +
+			r.priceAboveBaseline(IO2IOPSAbove64k, v.IOPS, 64000)
 	}
 	return size
 }
 
-// above is the price of what exceeds the free part; nothing costs nothing, also where
-// its price is unknown.
-func (r Region) above(name Rate, have, free int) float64 {
-	if have <= free {
+// priceAboveBaseline returns the cost of the amount that exceeds the free baseline. If nothing exceeds it, the cost is zero even
+// if the rate is unknown.
+func (r Region) priceAboveBaseline(name Rate, provisioned, baseline int) float64 {
+	if provisioned <= baseline {
 		return 0
 	}
-	return float64(have-free) * r.rate(name)
+	return float64(provisioned-baseline) * r.lookupRate(name)
 }

@@ -216,8 +216,8 @@ func TestEveryKindHasAPriceOrAReasonForNone(t *testing.T) {
 		topology.KindClassicELB: true, topology.KindNATGateway: true, topology.KindElasticIP: true,
 	}
 	for _, kind := range topology.Kinds() {
-		if priced[kind] == slices.Contains(free, kind) {
-			t.Errorf("%s: price it in invoice.resource, or list it in free", kind)
+		if priced[kind] == slices.Contains(freeKinds, kind) {
+			t.Errorf("%s: price it in billBuilder.addResource, or list it in freeKinds", kind)
 		}
 	}
 }
@@ -238,7 +238,7 @@ func TestAGroupIsPricedAtItsSizeNowWithinItsBounds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := made(t, group(func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) { g.Min, g.Max = c.min, c.max })...)
-			if got := Within(want, running).of(ref); got != c.want {
+			if got := Within(want, running).instanceCount(ref); got != c.want {
 				t.Errorf("size %d, want %d", got, c.want)
 			}
 		})

@@ -12,35 +12,34 @@ import (
 	"time"
 )
 
-// A Table is list prices by AWS region.
+// A Table has list prices by AWS region.
 type Table struct {
 	Regions map[string]Region `json:"regions"`
 }
 
-// A Region has prices in one currency: US dollars, or yuan in the partition of China.
+// A Region has the prices of one AWS region, in US dollars or, in China, in yuan.
 type Region struct {
 	Currency string `json:"currency"`
-	// Instances are on-demand Linux instances of shared tenancy by type, an hour.
+	// Instances has the hourly prices of on-demand Linux instances with shared tenancy, by instance type.
 	Instances Section `json:"instances,omitzero"`
-	// Rates are everything else, by the names of [Rate].
+	// Rates has all other prices, by [Rate].
 	Rates Section `json:"rates,omitzero"`
 }
 
-// A Section is prices that come from one source.
+// A Section is a set of prices with the same source and date.
 type Section struct {
-	// Date is the day of the prices, as YYYY-MM-DD.
+	// Date is when the prices were published, as YYYY-MM-DD.
 	Date string `json:"date"`
-	// Source says where they come from and how far to trust them.
+	// Source says where the prices come from.
 	Source string             `json:"source"`
 	Prices map[string]float64 `json:"prices"`
 }
 
-// A Rate names the price of something that is no instance.
+// A Rate is the key of a price other than that of an instance type.
 type Rate string
 
-// The rates. Sizes are GiB, throughput is MiB/s, and both are by the month; the AWS
-// price list has the units in its product attributes. Of io2's IOPS those above 32,000
-// and those above 64,000 are cheaper.
+// The rates. Volume size is priced per GiB, IOPS per operation per second, and throughput per MiB/s, each per month. For io2,
+// IOPS above 32,000 and above 64,000 have lower rates.
 const (
 	GP2Size          Rate = "gp2/gib"
 	GP3Size          Rate = "gp3/gib"
@@ -75,7 +74,7 @@ func Rates() []Rate {
 //go:embed prices.json
 var bundled []byte
 
-// Bundled is the table inside this program; each section says of when and from where it is.
+// Bundled returns the table that is embedded in the program.
 func Bundled() (Table, error) {
 	t, err := Parse(bundled)
 	if err != nil {
@@ -84,8 +83,8 @@ func Bundled() (Table, error) {
 	return t, nil
 }
 
-// Parse reads a table and refuses one that could not be told from a good one later: without
-// a date, with an unknown rate, or with a price that is not positive.
+// Parse reads a table from JSON. It fails if the table has no region, or if a region lacks a currency or a date, has an unknown
+// rate, or has a price that is not positive.
 func Parse(data []byte) (Table, error) {
 	var t Table
 	if err := json.Unmarshal(data, &t); err != nil {
@@ -95,14 +94,14 @@ func Parse(data []byte) (Table, error) {
 		return Table{}, fmt.Errorf("read prices: there is no region")
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Regions)) {
-		if err := t.Regions[name].check(); err != nil {
+		if err := t.Regions[name].validate(); err != nil {
 			return Table{}, fmt.Errorf("read prices: %s: %w", name, err)
 		}
 	}
 	return t, nil
 }
 
-func (r Region) check() error {
+func (r Region) validate() error {
 	if r.Currency == "" {
 		return fmt.Errorf("there is no currency")
 	}
@@ -111,10 +110,10 @@ func (r Region) check() error {
 			return fmt.Errorf("%q is no rate", key)
 		}
 	}
-	return cmp.Or(r.Instances.check(), r.Rates.check())
+	return cmp.Or(r.Instances.validate(), r.Rates.validate())
 }
 
-func (s Section) check() error {
+func (s Section) validate() error {
 	if len(s.Prices) == 0 {
 		return nil
 	}
@@ -129,31 +128,25 @@ func (s Section) check() error {
 	return nil
 }
 
-// With is the table with the regions of the other one in place of its own.
-func (t Table) With(other Table) Table {
-	regions := map[string]Region{}
-	maps.Copy(regions, t.Regions)
-	maps.Copy(regions, other.Regions)
-	return Table{regions}
+// hourlyInstancePrice returns the on-demand price of an instance type, or NaN if it is unknown.
+func (r Region) hourlyInstancePrice(instanceType string) float64 {
+	return lookupPrice(r.Instances.Prices, instanceType)
 }
 
-// instance is the price of an hour.
-func (r Region) instance(kind string) float64 { return priceOf(r.Instances.Prices, kind) }
+func (r Region) lookupRate(name Rate) float64 { return lookupPrice(r.Rates.Prices, string(name)) }
 
-func (r Region) rate(name Rate) float64 { return priceOf(r.Rates.Prices, string(name)) }
+// monthlyFromHourlyRate returns the monthly cost of something that is billed by the hour.
+func (r Region) monthlyFromHourlyRate(name Rate) float64 { return HoursPerMonth * r.lookupRate(name) }
 
-// hourly is a rate by the hour, for a month.
-func (r Region) hourly(name Rate) float64 { return HoursPerMonth * r.rate(name) }
-
-// priceOf is no number if the price is unknown, and so is whatever is calculated from it.
-func priceOf(prices map[string]float64, key string) float64 {
+// lookupPrice returns NaN if the price is unknown, so that every amount calculated from it is unknown too.
+func lookupPrice(prices map[string]float64, key string) float64 {
 	if price, known := prices[key]; known {
 		return price
 	}
 	return math.NaN()
 }
 
-// currencyOf is what AWS bills in, also where the table has no prices.
+// currencyOf returns the currency that AWS bills a region in. It also works for regions that the table lacks.
 func currencyOf(region string) string {
 	if strings.HasPrefix(region, "cn-") {
 		return "CNY"

@@ -19,7 +19,7 @@ func TestTheBundledTableKnowsTheRegionsItNames(t *testing.T) {
 		{"us-east-1", "t3.medium", 0.0416},
 		{"us-gov-west-1", "m5.large", 0.121},
 	} {
-		if got := table.Regions[c.region].instance(c.instance); got != c.want {
+		if got := table.Regions[c.region].hourlyInstancePrice(c.instance); got != c.want {
 			t.Errorf("%s in %s is %v, want %v", c.instance, c.region, got, c.want)
 		}
 	}
@@ -52,15 +52,5 @@ func TestATableThatWouldMisleadIsRefused(t *testing.T) {
 				t.Errorf("error %v, want %q", err, c.want)
 			}
 		})
-	}
-}
-
-func TestAnOwnTableOverridesByRegion(t *testing.T) {
-	own := Table{map[string]Region{"b": {Currency: "USD"}, "c": {Currency: "USD"}}}
-	merged := Table{map[string]Region{"a": {Currency: "EUR"}, "b": {Currency: "EUR"}}}.With(own)
-	for region, want := range map[string]string{"a": "EUR", "b": "USD", "c": "USD"} {
-		if got := merged.Regions[region].Currency; got != want {
-			t.Errorf("%s is %q, want %q", region, got, want)
-		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package printable answers: how is untrusted text made safe to display?
+// Package printable sanitizes untrusted text for display, and formats values for messages.
 //
 // File names, commit messages, AWS tags and responses of Git hosts can contain newlines that forge a log line, terminal
 // escape sequences, and invisible or bidirectional characters. Filter such text here before it reaches a log, a status, a
@@ -17,13 +17,13 @@ import (
 	"unicode/utf8"
 )
 
-// Rune reports whether a character can be seen and stays in its place; the space is the only white space that does.
+// Rune reports whether a character is safe to display. The ASCII space is the only white space that is.
 func Rune(c rune) bool { return unicode.IsPrint(c) && c != utf8.RuneError }
 
-// Line makes one line: each run of white space becomes one space, and what is not printable is left out.
+// Line returns the text as one line. Each run of white space becomes one space, and unprintable characters are removed.
 func Line(text string) string { return Keep(strings.Join(strings.Fields(text), " ")) }
 
-// Keep leaves out what is not printable, newlines among it, and leaves spaces as they are.
+// Keep removes unprintable characters, including newlines. Unlike [Line], it does not collapse spaces.
 func Keep(text string) string {
 	return strings.Map(func(c rune) rune {
 		if Rune(c) {
@@ -33,14 +33,14 @@ func Keep(text string) string {
 	}, text)
 }
 
-// Shorten makes one line of at most limit characters, cutting at a word and showing the cut as …
+// Shorten returns the text as one line of at most limit characters. It truncates at a word boundary and appends "…".
 func Shorten(text string, limit int) string {
 	text = Line(text)
 	if utf8.RuneCountInString(text) <= limit {
 		return text
 	}
 	kept := string([]rune(text)[:limit-1])
-	// A text without a space in its second half is cut in the word rather than to almost nothing.
+	// If the second half has no space, truncate inside the word rather than drop most of the text.
 	if space := strings.LastIndexByte(kept, ' '); space > len(kept)/2 {
 		kept = kept[:space]
 	}
@@ -55,33 +55,33 @@ func WithoutURL(err error) error {
 	return err
 }
 
-// Some joins the first of several things, and tells how many more there are.
-func Some[T any](things []T, most int, separator string) string {
+// Some joins the first limit items with the separator. If there are more, it appends "and N more".
+func Some[T any](items []T, limit int, separator string) string {
 	var names []string
-	for _, thing := range things[:min(most, len(things))] {
-		names = append(names, fmt.Sprint(thing))
+	for _, item := range items[:min(limit, len(items))] {
+		names = append(names, fmt.Sprint(item))
 	}
 	text := strings.Join(names, separator)
-	if more := len(things) - most; more > 0 {
+	if more := len(items) - limit; more > 0 {
 		text += strings.TrimPrefix(separator, ",") + More(more)
 	}
 	return text
 }
 
-// More ends a list of which n things are left out.
+// More returns "and N more", for the end of a truncated list.
 func More(n int) string { return fmt.Sprintf("and %d more", n) }
 
-// Count is "1 instance" or "2 instances". Give the plural only where an s does not make it.
-func Count(n int, one string, plural ...string) string {
+// Count returns a number with its noun, such as "1 instance" or "2 instances". Give plural only if it is not singular + "s".
+func Count(n int, singular string, plural ...string) string {
 	if n == 1 {
-		return "1 " + one
+		return "1 " + singular
 	}
-	return fmt.Sprintf("%d %s", n, cmp.Or(cmp.Or(plural...), one+"s"))
+	return fmt.Sprintf("%d %s", n, cmp.Or(cmp.Or(plural...), singular+"s"))
 }
 
 const day = 24 * time.Hour
 
-// Duration is a length of time to the second: "40 s", "36 h 10 min", "3 days".
+// Duration formats a duration, rounded to seconds: "40 s", "36 h 10 min", "3 days". Days are used from 48 hours on.
 func Duration(d time.Duration) string {
 	d = d.Round(time.Second)
 	var parts []string
@@ -94,7 +94,8 @@ func Duration(d time.Duration) string {
 	return cmp.Or(strings.Join(parts, " "), "0 s")
 }
 
-// Age is a [Duration] without the units that are too small to matter.
+// Age formats a duration like [Duration], but drops the seconds from one minute on, and everything but the days from two days
+// on.
 func Age(d time.Duration) string {
 	if d >= 2*day {
 		d = d.Truncate(day)
@@ -102,7 +103,7 @@ func Age(d time.Duration) string {
 	return Duration(cmp.Or(d.Truncate(time.Minute), d))
 }
 
-// Bytes is a size in GiB with one decimal, or in whole MiB or KiB.
+// Bytes formats a size in GiB with one decimal, or in whole MiB or KiB.
 func Bytes(n int64) string {
 	switch {
 	case n >= 1<<30:
@@ -116,5 +117,6 @@ func Bytes(n int64) string {
 // dialStep matches what net/http, net and the SOCKS client put before the reason why a connection failed.
 var dialStep = regexp.MustCompile(`\b(Get|Post) "[^"]*": |\b(dial|read|write|socks connect) tcp[46]?( \S+)?: |\b(connect|read|write): |\bunknown error `)
 
-// WithoutDialErrors leaves only the reason of each failed connection in a text, such as "connection refused".
+// WithoutDialErrors strips the URL and address prefixes from connection errors in a text, and leaves only the cause, such as
+// "connection refused".
 func WithoutDialErrors(text string) string { return dialStep.ReplaceAllString(text, "") }

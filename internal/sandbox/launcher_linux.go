@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// launcherName is argv[0] of the launcher, and launchVariable holds its launch as JSON.
+	// launcherName is argv[0] of the launcher, and launchVariable holds its [launchSpec] as JSON.
 	launcherName   = "quorate-sandbox"
 	launchVariable = "QUORATE_SANDBOX_LAUNCH"
 	// controlFD is the launcher's socket to the supervisor. It carries listenerMessage with the seccomp listener, and errors.
@@ -23,8 +23,8 @@ const (
 	listenerMessage = "listener"
 )
 
-// A launch tells the launcher what to become. With an empty Path, it confines itself and exits.
-type launch struct {
+// A launchSpec tells the launcher which program to exec. With an empty Path, the launcher confines itself and exits.
+type launchSpec struct {
 	Path      string
 	Args, Env []string
 	// Dynamic means that the program needs the system's shared libraries.
@@ -35,8 +35,9 @@ type launch struct {
 	MapsFiles bool
 }
 
-// Go cannot run code between fork and exec, so the launcher is this executable again. As an init function, it works in every
-// program that links this package, test binaries included, and it runs before the large packages are initialized.
+// init runs the launcher if this executable was started as one. Go cannot run code between fork and exec, so the sandbox
+// re-executes this binary instead. An init function works in every program that links this package, test binaries included, and
+// runs before the large packages are initialized.
 func init() { //nolint:gochecknoinits // see above
 	if len(os.Args) != 1 || os.Args[0] != launcherName {
 		return
@@ -49,12 +50,13 @@ func init() { //nolint:gochecknoinits // see above
 	unix.Exit(0)
 }
 
+// launchProgram confines this process and execs the program. It returns only on failure, or if there is no program.
 func launchProgram() error {
-	var l launch
+	var l launchSpec
 	if err := json.Unmarshal([]byte(os.Getenv(launchVariable)), &l); err != nil {
 		return err
 	}
-	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // a preference: the program goes before the service
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) // best effort: the OOM killer should pick the program, not the service
 	if err := dropPrivileges(); err != nil {
 		return err
 	}
@@ -88,16 +90,17 @@ func dropPrivileges() error {
 
 const (
 	// landlockV1 is every right of Linux 5.13. The seccomp filter covers what later versions added.
-	landlockV1 = unix.LANDLOCK_ACCESS_FS_MAKE_SYM<<1 - 1
-	readFile   = unix.LANDLOCK_ACCESS_FS_READ_FILE
-	execute    = readFile | unix.LANDLOCK_ACCESS_FS_EXECUTE
-	readWrite  = readFile | unix.LANDLOCK_ACCESS_FS_WRITE_FILE
-	// scratch has no right to execute, or to make links, pipes, sockets or devices.
-	scratch = readWrite | unix.LANDLOCK_ACCESS_FS_READ_DIR | unix.LANDLOCK_ACCESS_FS_REFER |
+	landlockV1      = unix.LANDLOCK_ACCESS_FS_MAKE_SYM<<1 - 1
+	accessRead      = unix.LANDLOCK_ACCESS_FS_READ_FILE
+	accessExecute   = accessRead | unix.LANDLOCK_ACCESS_FS_EXECUTE
+	accessReadWrite = accessRead | unix.LANDLOCK_ACCESS_FS_WRITE_FILE
+	// accessWorkDir does not allow executing files, or creating links, pipes, sockets or devices.
+	accessWorkDir = accessReadWrite | unix.LANDLOCK_ACCESS_FS_READ_DIR | unix.LANDLOCK_ACCESS_FS_REFER |
 		unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR
 )
 
-func restrictFiles(l launch) error {
+// restrictFiles uses Landlock to limit file access to the working directory, /dev/null, the program and its shared libraries.
+func restrictFiles(l launchSpec) error {
 	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
 	if errno != 0 {
 		return fmt.Errorf("it needs Linux 5.13 or later with Landlock enabled, and a seccomp profile that allows Landlock: %w", errno)
@@ -110,11 +113,11 @@ func restrictFiles(l launch) error {
 	if errno != 0 {
 		return fmt.Errorf("create a Landlock ruleset: %w", errno)
 	}
-	rules := map[string]uint64{".": scratch, os.DevNull: readWrite, l.Path: execute}
+	rules := map[string]uint64{".": accessWorkDir, os.DevNull: accessReadWrite, l.Path: accessExecute}
 	if l.Dynamic {
-		rules["/etc/ld.so.cache"] = readFile
+		rules["/etc/ld.so.cache"] = accessRead
 		for _, dir := range []string{"/lib", "/lib64", "/usr/lib", "/usr/lib64", "/nix/store"} {
-			rules[dir] = execute
+			rules[dir] = accessExecute
 		}
 	}
 	for path, access := range rules {
@@ -128,6 +131,7 @@ func restrictFiles(l launch) error {
 	return nil
 }
 
+// allowPath adds a Landlock rule that grants access to a path and everything beneath it.
 func allowPath(ruleset uintptr, path string, access uint64) error {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -141,8 +145,10 @@ func allowPath(ruleset uintptr, path string, access uint64) error {
 	return nil
 }
 
-// restrictSyscalls installs two filters, because the second one forbids sending the listener of the first.
-func restrictSyscalls(l launch) error {
+// restrictSyscalls installs two seccomp filters. The first forwards some calls to the supervisor, and the second is the
+// allowlist. They are separate because the allowlist forbids the sendmsg that hands the first filter's listener to the
+// supervisor.
+func restrictSyscalls(l launchSpec) error {
 	listener, err := installFilter(supervisedCalls(), allow, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER)
 	if err != nil {
 		return fmt.Errorf("install a seccomp filter with user notification: %w", err)
@@ -157,7 +163,7 @@ func restrictSyscalls(l launch) error {
 		rules = append(databaseCalls(), rules...)
 	}
 	// Go and the C library fall back to older calls on ENOSYS.
-	if _, err := installFilter(rules, fail(unix.ENOSYS), 0); err != nil {
+	if _, err := installFilter(rules, failWith(unix.ENOSYS), 0); err != nil {
 		return fmt.Errorf("install a seccomp filter: %w", err)
 	}
 	return nil

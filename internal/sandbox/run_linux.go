@@ -25,6 +25,7 @@ type setupError string
 
 func (e setupError) Error() string { return string(e) }
 
+// probe caches the result of [Check].
 var probe struct {
 	sync.Mutex
 	done bool
@@ -46,13 +47,15 @@ func Check() error {
 	return probe.err
 }
 
-// setUpEmptySandbox takes milliseconds, and its result serves every later caller, so no caller can cancel it.
+// setUpEmptySandbox tests whether the kernel supports the sandbox. It takes no context, because it lasts only milliseconds and
+// all later callers share its result.
 var setUpEmptySandbox = func() error {
-	_, err := capture(context.Background(), Command{Dir: "/"}, runConfined)
+	_, err := runAndCapture(context.Background(), Command{Dir: "/"}, runConfined)
 	return err
 }
 
-// runConfined starts this executable as the launcher, which confines itself and then becomes the program.
+// runConfined starts this executable as the launcher, which confines itself and then execs the program. It supervises the
+// program until it exits.
 func runConfined(ctx context.Context, r *run) error {
 	spec, err := encodeLaunch(r)
 	if err != nil {
@@ -95,8 +98,9 @@ func runConfined(ctx context.Context, r *run) error {
 	return r.explainExit(err)
 }
 
+// encodeLaunch returns the [launchSpec] of a run as JSON. It fails if the program is not an ELF binary.
 func encodeLaunch(r *run) (string, error) {
-	l := launch{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)), MapsFiles: r.Limits.MappedFiles > 0}
+	l := launchSpec{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)), MapsFiles: r.Limits.MappedFiles > 0}
 	if r.Path != "" {
 		program, err := elf.Open(r.Path)
 		if err != nil {
@@ -128,21 +132,23 @@ func receiveFromLauncher(control int) (int, error) {
 	return -1, setupError(text[:n])
 }
 
-// outOfMemory is how the Go runtime reports that the kernel refused it memory. The kernel tells only the program.
-var outOfMemory = regexp.MustCompile(`(?m)^(fatal error|runtime): .*(out of memory|cannot allocate memory)`)
+// outOfMemoryMessage matches the Go runtime's message for a failed allocation. The kernel reports the memory limit only to the
+// program itself, so the parent must read its standard error.
+var outOfMemoryMessage = regexp.MustCompile(`(?m)^(fatal error|runtime): .*(out of memory|cannot allocate memory)`)
 
-// explainExit names the rlimit that ended the program, if one did.
+// explainExit returns a [LimitError] if the CPU or memory rlimit ended the program, and err otherwise.
 func (r *run) explainExit(err error) error {
 	exit, failed := errors.AsType[*exec.ExitError](err)
 	if !failed {
 		return err
 	}
-	// The kernel enforces the limit by clock ticks, and reports the exact time, which can be less.
-	if limit := r.Limits.CPUTime.Truncate(time.Second); !exit.Exited() && exit.UserTime()+exit.SystemTime() > limit/2 &&
-		exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
+	limit := r.Limits.CPUTime.Truncate(time.Second)
+	// The kernel enforces the limit in clock ticks but reports the exact time, which can be below the limit.
+	isNearCPULimit := exit.UserTime()+exit.SystemTime() > limit/2
+	if !exit.Exited() && isNearCPULimit && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return LimitError{"CPU time", limit.String()}
 	}
-	if exit.ExitCode() != 1 && outOfMemory.Match(r.stderr.data.Bytes()) {
+	if exit.ExitCode() != 1 && outOfMemoryMessage.Match(r.stderr.data.Bytes()) {
 		return sizeLimitError("memory", r.Limits.Memory)
 	}
 	return err

@@ -1,4 +1,4 @@
-// Package sandbox answers: how does a program run on untrusted input, confined by the Linux kernel?
+// Package sandbox runs a program on untrusted input, confined by the Linux kernel.
 //
 // The program can use its working directory and its proxy, and nothing else. That needs no privilege and no namespace:
 // Landlock restricts files, seccomp restricts system calls, and rlimits restrict memory and CPU time. ADR 0036 has the design.
@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// A Command is a program and all that it may use.
+// A Command is a program to run, with the resources that it may use.
 type Command struct {
 	// Path is the absolute path of the program. It must be a binary: a script has no access to its interpreter.
 	Path string
@@ -55,7 +55,7 @@ type Limits struct {
 	MappedFiles int64
 }
 
-// DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/concepts/kops-sandbox.md has the measurements.
+// DefaultLimits leave room for kops to render a cluster of 200 instance groups. docs/development/performance.md has the measurements.
 var DefaultLimits = Limits{Memory: 512 << 20, CPUTime: 3 * time.Minute, WallTime: 10 * time.Minute, Output: 16 << 20, Writes: 256 << 20, Threads: 256}
 
 func (l Limits) withDefaults() Limits {
@@ -88,13 +88,13 @@ type Output struct {
 	ExitCode       int
 }
 
-// Run runs the command to its end. An exit code other than 0 is not an error. It is one if the program cannot be started,
-// exceeds a limit (a [LimitError]) or is killed.
+// Run runs the command and waits for it to exit. A nonzero exit code is not an error. Run returns an error if the program
+// cannot be started, exceeds a limit (a [LimitError]) or is killed.
 func Run(ctx context.Context, c Command) (Output, error) {
 	if Check() != nil {
-		return capture(ctx, c, runUnconfined)
+		return runAndCapture(ctx, c, runUnconfined)
 	}
-	return capture(ctx, c, runConfined)
+	return runAndCapture(ctx, c, runConfined)
 }
 
 // A run is one execution of a command.
@@ -105,13 +105,15 @@ type run struct {
 	stop context.CancelCauseFunc
 }
 
-// capture calls execute, which returns the error of [exec.Cmd.Wait], and collects the output.
-func capture(ctx context.Context, c Command, execute func(context.Context, *run) error) (Output, error) {
+// runAndCapture calls execute, which returns the error of [exec.Cmd.Wait], and collects the output.
+func runAndCapture(ctx context.Context, c Command, execute func(context.Context, *run) error) (Output, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	c.Limits = c.Limits.withDefaults()
 	r := &run{Command: c, stop: stop}
-	r.stdout.run, r.stderr.run, r.stderr.log = r, r, c.Log
+	r.stdout.run = r
+	r.stderr.run = r
+	r.stderr.log = c.Log
 	err := execute(ctx, r)
 	out := Output{Stdout: r.stdout.data.Bytes(), Stderr: r.stderr.data.Bytes()}
 	if exit, exited := errors.AsType[*exec.ExitError](err); exited && exit.Exited() {
@@ -124,7 +126,8 @@ func capture(ctx context.Context, c Command, execute func(context.Context, *run)
 	return out, err
 }
 
-// environment is never nil, which would mean the environment of this process.
+// environment returns the program's environment, with the proxy variables if there is a proxy. It never returns nil, because
+// os/exec would then use the environment of this process.
 func (r *run) environment(proxy net.Addr) []string {
 	if r.Proxy == nil {
 		return append([]string{}, r.Env...)
@@ -151,6 +154,7 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 	return b.data.Write(p)
 }
 
+// runUnconfined runs the program without a sandbox. Only the limits on wall time and output apply.
 func runUnconfined(ctx context.Context, r *run) error {
 	var proxy net.Addr
 	if r.Proxy != nil {
@@ -164,7 +168,10 @@ func runUnconfined(ctx context.Context, r *run) error {
 	}
 	defer time.AfterFunc(r.Limits.WallTime, func() { r.stop(LimitError{"wall time", r.Limits.WallTime.String()}) }).Stop()
 	command := exec.CommandContext(ctx, r.Path, r.Args...)
-	command.Dir, command.Env, command.Stdout, command.Stderr = r.Dir, r.environment(proxy), &r.stdout, &r.stderr
+	command.Dir = r.Dir
+	command.Env = r.environment(proxy)
+	command.Stdout = &r.stdout
+	command.Stderr = &r.stderr
 	command.WaitDelay = time.Second // a child of the program may hold the output open
 	return command.Run()
 }

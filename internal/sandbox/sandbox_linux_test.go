@@ -146,7 +146,7 @@ func TestAttacksFail(t *testing.T) {
 		if mayFailAnyway[args[0]] {
 			continue
 		}
-		if out, err := capture(t.Context(), attack(t, args...), runUnconfined); !succeeded(out) {
+		if out, err := runAndCapture(t.Context(), attack(t, args...), runUnconfined); !succeeded(out) {
 			t.Errorf("%v fails even without the sandbox: %s%s, %v", args, out.Stdout, out.Stderr, err)
 		}
 	}
@@ -241,7 +241,7 @@ func TestProgramDiesWithItsParent(t *testing.T) {
 func restrictedProcess(command *exec.Cmd, errno unix.Errno, calls ...uint32) (out []byte, err error) {
 	var rules []rule
 	for _, call := range calls {
-		rules = append(rules, on(call, fail(errno)))
+		rules = append(rules, newRule(call, failWith(errno)))
 	}
 	done := make(chan struct{})
 	go func() {

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A rule decides a system call if all its conditions hold. The first such rule wins.
+// A rule gives the seccomp action for a system call if all its conditions hold. The first matching rule wins.
 type rule struct {
 	call   uint32
 	action uint32
@@ -34,26 +34,28 @@ const (
 	callOffset, archOffset, argsOffset = 0, 4, 16
 )
 
-func fail(errno unix.Errno) uint32 { return unix.SECCOMP_RET_ERRNO | uint32(errno) }
+// failWith returns the seccomp action that fails a system call with errno.
+func failWith(errno unix.Errno) uint32 { return unix.SECCOMP_RET_ERRNO | uint32(errno) }
 
-func on(call, action uint32, when ...condition) rule { return rule{call, action, when} }
+func newRule(call, action uint32, when ...condition) rule { return rule{call, action, when} }
 
-// arg tests the low half of an argument, and argHigh the high half.
-func arg(i uint32, test bpf.JumpTest, value uint32) condition {
+// argLow returns a condition on the low 32 bits of argument i.
+func argLow(i uint32, test bpf.JumpTest, value uint32) condition {
 	return condition{argsOffset + 8*i, test, value}
 }
 
+// argHigh returns a condition on the high 32 bits of argument i.
 func argHigh(i uint32, test bpf.JumpTest, value uint32) condition {
 	return condition{argsOffset + 8*i + 4, test, value}
 }
 
-// supervisedCalls are answered by [supervisor.decide].
+// supervisedCalls returns the rules that forward system calls to [supervisor.decideSyscall].
 func supervisedCalls() []rule {
-	rules := []rule{on(unix.SYS_OPENAT, notify, arg(2, bpf.JumpBitsSet, unix.O_CREAT|unix.O_TMPFILE&^unix.O_DIRECTORY))}
+	rules := []rule{newRule(unix.SYS_OPENAT, notify, argLow(2, bpf.JumpBitsSet, unix.O_CREAT|unix.O_TMPFILE&^unix.O_DIRECTORY))}
 	for _, call := range []uint32{
 		unix.SYS_EXECVE, unix.SYS_CLONE, unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_MKDIRAT, unix.SYS_SOCKET, unix.SYS_CONNECT, unix.SYS_GETSOCKNAME,
 	} {
-		rules = append(rules, on(call, notify))
+		rules = append(rules, newRule(call, notify))
 	}
 	return rules
 }
@@ -75,56 +77,57 @@ var harmlessCalls = []uint32{
 	unix.SYS_GETPID, unix.SYS_GETPPID, unix.SYS_GETTID, unix.SYS_GETUID, unix.SYS_GETEUID, unix.SYS_GETGID, unix.SYS_GETEGID, unix.SYS_UNAME,
 }
 
-// allowedCalls is all that the program with the given process ID may do.
+// allowedCalls returns the allowlist for the program with the given process ID. maxMapping bounds a writable mapping, in bytes.
 func allowedCalls(pid, maxMapping uint32) []rule {
-	writable := arg(2, bpf.JumpBitsSet, unix.PROT_WRITE)
+	writable := argLow(2, bpf.JumpBitsSet, unix.PROT_WRITE)
 	// Before Linux 6.2, Landlock lets a file that may only be read be truncated.
 	rules := []rule{
-		on(unix.SYS_OPENAT, allow, arg(2, bpf.JumpBitsSet, unix.O_WRONLY), arg(2, bpf.JumpBitsNotSet, unix.O_RDWR)),
-		on(unix.SYS_OPENAT, allow, arg(2, bpf.JumpBitsSet, unix.O_RDWR), arg(2, bpf.JumpBitsNotSet, unix.O_WRONLY)),
-		on(unix.SYS_OPENAT, fail(unix.EACCES), arg(2, bpf.JumpBitsSet, unix.O_TRUNC)),
+		newRule(unix.SYS_OPENAT, allow, argLow(2, bpf.JumpBitsSet, unix.O_WRONLY), argLow(2, bpf.JumpBitsNotSet, unix.O_RDWR)),
+		newRule(unix.SYS_OPENAT, allow, argLow(2, bpf.JumpBitsSet, unix.O_RDWR), argLow(2, bpf.JumpBitsNotSet, unix.O_WRONLY)),
+		newRule(unix.SYS_OPENAT, failWith(unix.EACCES), argLow(2, bpf.JumpBitsSet, unix.O_TRUNC)),
 	}
 	for _, call := range slices.Concat(harmlessCalls, harmlessArchCalls) {
-		rules = append(rules, on(call, allow))
+		rules = append(rules, newRule(call, allow))
 	}
-	// Not F_SETOWN, which sends signals, and no locks or leases, which block other processes.
+	// Allow only these fcntl commands. F_SETOWN could send signals, and locks and leases could block other processes.
 	for _, command := range []uint32{unix.F_GETFD, unix.F_SETFD, unix.F_GETFL, unix.F_SETFL, unix.F_DUPFD, unix.F_DUPFD_CLOEXEC} {
-		rules = append(rules, on(unix.SYS_FCNTL, allow, arg(1, bpf.JumpEqual, command)))
+		rules = append(rules, newRule(unix.SYS_FCNTL, allow, argLow(1, bpf.JumpEqual, command)))
 	}
 	return append(rules,
 		// RLIMIT_DATA does not count shared memory or stacks, and notices a mapping that replaces a reservation only at the next one.
-		on(unix.SYS_MMAP, fail(unix.EPERM), arg(3, bpf.JumpBitsSet, unix.MAP_SHARED|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
-		on(unix.SYS_MMAP, fail(unix.ENOMEM), writable, arg(1, bpf.JumpGreaterThan, maxMapping)),
-		on(unix.SYS_MMAP, fail(unix.ENOMEM), writable, argHigh(1, bpf.JumpNotEqual, 0)),
-		on(unix.SYS_MMAP, allow),
-		// Nor does it count memory that was filled and then made read-only, so memory stays writable.
-		on(unix.SYS_MPROTECT, allow, writable),
-		on(unix.SYS_MPROTECT, ignore),
+		newRule(unix.SYS_MMAP, failWith(unix.EPERM), argLow(3, bpf.JumpBitsSet, unix.MAP_SHARED|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
+		newRule(unix.SYS_MMAP, failWith(unix.ENOMEM), writable, argLow(1, bpf.JumpGreaterThan, maxMapping)),
+		newRule(unix.SYS_MMAP, failWith(unix.ENOMEM), writable, argHigh(1, bpf.JumpNotEqual, 0)),
+		newRule(unix.SYS_MMAP, allow),
+		// RLIMIT_DATA also does not count memory that was filled and then made read-only, so such mprotect calls are ignored.
+		newRule(unix.SYS_MPROTECT, allow, writable),
+		newRule(unix.SYS_MPROTECT, ignore),
 
-		on(unix.SYS_SOCKET, allow, arg(0, bpf.JumpEqual, unix.AF_INET)),
-		on(unix.SYS_SOCKET, fail(unix.EAFNOSUPPORT)),
-		on(unix.SYS_SETSOCKOPT, ignore),
-		on(unix.SYS_FSYNC, ignore),
-		on(unix.SYS_IOCTL, fail(unix.ENOTTY)),
+		newRule(unix.SYS_SOCKET, allow, argLow(0, bpf.JumpEqual, unix.AF_INET)),
+		newRule(unix.SYS_SOCKET, failWith(unix.EAFNOSUPPORT)),
+		newRule(unix.SYS_SETSOCKOPT, ignore),
+		newRule(unix.SYS_FSYNC, ignore),
+		newRule(unix.SYS_IOCTL, failWith(unix.ENOTTY)),
 
-		on(unix.SYS_TGKILL, allow, arg(0, bpf.JumpEqual, pid)),
-		on(unix.SYS_KILL, allow, arg(0, bpf.JumpEqual, pid)),
-		on(unix.SYS_PRLIMIT64, allow, arg(0, bpf.JumpEqual, 0)),
+		newRule(unix.SYS_TGKILL, allow, argLow(0, bpf.JumpEqual, pid)),
+		newRule(unix.SYS_KILL, allow, argLow(0, bpf.JumpEqual, pid)),
+		newRule(unix.SYS_PRLIMIT64, allow, argLow(0, bpf.JumpEqual, 0)),
 	)
 }
 
-// databaseCalls are what bbolt and etcd's log need beyond [allowedCalls].
+// databaseCalls returns the rules that bbolt and etcd's write-ahead log need in addition to [allowedCalls].
 func databaseCalls() []rule {
 	return []rule{
-		on(unix.SYS_MMAP, allow, arg(2, bpf.JumpEqual, unix.PROT_READ), arg(3, bpf.JumpBitsNotSet, unix.MAP_ANONYMOUS|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
-		on(unix.SYS_FLOCK, ignore),
-		on(unix.SYS_FDATASYNC, ignore),
-		on(unix.SYS_FALLOCATE, fail(unix.EOPNOTSUPP)), // it would take disk space that the supervisor does not count
+		newRule(unix.SYS_MMAP, allow, argLow(2, bpf.JumpEqual, unix.PROT_READ), argLow(3, bpf.JumpBitsNotSet, unix.MAP_ANONYMOUS|unix.MAP_GROWSDOWN|unix.MAP_HUGETLB)),
+		newRule(unix.SYS_FLOCK, ignore),
+		newRule(unix.SYS_FDATASYNC, ignore),
+		newRule(unix.SYS_FALLOCATE, failWith(unix.EOPNOTSUPP)), // it would take disk space that the supervisor does not count
 	}
 }
 
-// compileFilter turns rules into classic BPF. A call of the x32 ABI has a number that no rule names.
-func compileFilter(rules []rule, otherwise uint32) ([]bpf.RawInstruction, error) {
+// compileFilter compiles rules into classic BPF. Calls that match no rule get defaultAction. That includes all calls of the x32
+// ABI, which have different numbers.
+func compileFilter(rules []rule, defaultAction uint32) ([]bpf.RawInstruction, error) {
 	program := []bpf.Instruction{
 		bpf.LoadAbsolute{Off: archOffset, Size: 4},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: auditArch, SkipTrue: 1},
@@ -138,12 +141,12 @@ func compileFilter(rules []rule, otherwise uint32) ([]bpf.RawInstruction, error)
 		}
 		program = append(program, bpf.RetConstant{Val: r.action})
 	}
-	return bpf.Assemble(append(program, bpf.RetConstant{Val: otherwise}))
+	return bpf.Assemble(append(program, bpf.RetConstant{Val: defaultAction}))
 }
 
 // installFilter restricts the calling thread, and returns the listener if the flags ask for one.
-func installFilter(rules []rule, otherwise uint32, flags uintptr) (int, error) {
-	code, err := compileFilter(rules, otherwise)
+func installFilter(rules []rule, defaultAction uint32, flags uintptr) (int, error) {
+	code, err := compileFilter(rules, defaultAction)
 	if err != nil {
 		return -1, err
 	}

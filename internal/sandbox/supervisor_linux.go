@@ -39,7 +39,8 @@ type (
 )
 
 const (
-	// blockSize is what the smallest write takes on a disk. A file, a directory or a connection is charged as entrySize.
+	// blockSize is the disk space that the smallest write takes. Creating a file, a directory or a connection counts as
+	// entrySize bytes against the limit on writes.
 	blockSize = 4 << 10
 	entrySize = 32 << 10
 )
@@ -57,7 +58,8 @@ type supervisor struct {
 	threads, writes int64
 }
 
-// supervise returns when the program has exited, or with the reason to kill it.
+// supervise handles the program's supervised system calls. It returns nil when the program has exited, or the reason to kill
+// it.
 func supervise(r *run, pid, control int) error {
 	deadline := monotonicTime() + r.Limits.WallTime
 	if _, err := r.waitForInput(control, deadline); err != nil {
@@ -76,10 +78,10 @@ func supervise(r *run, pid, control int) error {
 	for {
 		ready, err := r.waitForInput(listener, deadline)
 		if ready {
-			err = s.answer()
+			err = s.handleNotification()
 		}
 		if err != nil {
-			r.stop(err) // before the listener is closed, which would let the program fail in its own way
+			r.stop(err) // kill first: once the listener is closed, the program would fail with a misleading error
 		}
 		if err != nil || !ready {
 			return err
@@ -94,14 +96,15 @@ func (s *supervisor) close() {
 	s.proxy.drain()
 }
 
-// monotonicTime is the kernel's clock, which also runs inside a testing/synctest bubble.
+// monotonicTime reads the kernel's monotonic clock. Unlike time.Now, it also advances inside a testing/synctest bubble.
 func monotonicTime() time.Duration {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // the clock exists
 	return time.Duration(now.Nano())
 }
 
-// waitForInput returns false if the other side is gone.
+// waitForInput waits until fd is readable. It returns false if the peer has closed it, and a [LimitError] at the deadline,
+// which is a [monotonicTime].
 func (r *run) waitForInput(fd int, deadline time.Duration) (bool, error) {
 	for left := deadline - monotonicTime(); left > 0; left = deadline - monotonicTime() {
 		fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
@@ -117,6 +120,7 @@ func (r *run) waitForInput(fd int, deadline time.Duration) (bool, error) {
 	return false, LimitError{"wall time", r.Limits.WallTime.String()}
 }
 
+// ioctl calls ioctl on the seccomp listener, and retries on EINTR.
 func (s *supervisor) ioctl(request uintptr, argument unsafe.Pointer) (int64, unix.Errno) {
 	for {
 		if result, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(s.listener), request, uintptr(argument)); errno != unix.EINTR {
@@ -125,15 +129,16 @@ func (s *supervisor) ioctl(request uintptr, argument unsafe.Pointer) (int64, uni
 	}
 }
 
-// answer handles one notification. ENOENT means that a signal interrupted the call, which the program will repeat.
-func (s *supervisor) answer() error {
+// handleNotification receives one system call from the program and sends the response. ENOENT means that a signal interrupted
+// the call, which the program will repeat.
+func (s *supervisor) handleNotification() error {
 	var n notification
 	if _, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&n)); errno == unix.ENOENT {
 		return nil
 	} else if errno != 0 {
 		return fmt.Errorf("receive a system call from the sandbox: %w", errno)
 	}
-	reply, err := s.decide(&n)
+	reply, err := s.decideSyscall(&n)
 	if err != nil {
 		return err
 	}
@@ -145,9 +150,10 @@ func (s *supervisor) answer() error {
 	return nil
 }
 
-func refuse(errno unix.Errno) response { return response{errno: -int32(errno)} }
+func errnoResponse(errno unix.Errno) response { return response{errno: -int32(errno)} }
 
-func (s *supervisor) decide(n *notification) (response, error) {
+// decideSyscall allows, denies or emulates one system call. An error means that the program must be killed.
+func (s *supervisor) decideSyscall(n *notification) (response, error) {
 	proceed := response{flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
 	switch n.call {
 	case unix.SYS_WRITE, unix.SYS_PWRITE64:
@@ -159,38 +165,43 @@ func (s *supervisor) decide(n *notification) (response, error) {
 	case unix.SYS_EXECVE:
 		// An exec from any but the first thread would lose the signal that kills the program with its parent.
 		if int(n.thread) != s.pid {
-			return refuse(unix.EPERM), nil
+			return errnoResponse(unix.EPERM), nil
 		}
 		return proceed, s.setRlimits()
 	case unix.SYS_SOCKET:
 		return s.openSocket(n), s.chargeWrite(entrySize)
 	case unix.SYS_CONNECT:
-		return s.connect(n), nil
+		return s.emulateConnect(n), nil
 	case unix.SYS_GETSOCKNAME:
 		return s.getSocketName(n), nil
 	}
-	return refuse(unix.ENOSYS), nil
+	return errnoResponse(unix.ENOSYS), nil
 }
 
+// chargeWrite counts size bytes against the limit on writes, and returns a [LimitError] once it is exceeded.
 func (s *supervisor) chargeWrite(size int64) error {
-	if s.writes += size; s.writes > s.Limits.Writes {
+	s.writes += size
+	if s.writes > s.Limits.Writes {
 		return sizeLimitError("writes", s.Limits.Writes)
 	}
 	return nil
 }
 
-// chargeThread does the work of RLIMIT_NPROC, which counts all processes of a user, and none of root.
+// chargeThread counts a clone call against the thread limit, and rejects new processes. RLIMIT_NPROC cannot do this, because it
+// counts all processes of a user and does not apply to root.
 func (s *supervisor) chargeThread(flags uint64) error {
 	if flags&unix.CLONE_THREAD == 0 {
 		return LimitError{"processes", "1"}
 	}
-	if s.threads++; s.threads > s.Limits.Threads {
+	s.threads++
+	if s.threads > s.Limits.Threads {
 		return LimitError{"threads", strconv.FormatInt(s.Limits.Threads, 10)}
 	}
 	return nil
 }
 
-// setRlimits runs while the launcher waits in exec. The launcher itself may need more than the program gets.
+// setRlimits sets the program's rlimits while the launcher is blocked in exec. They cannot be set earlier, because the launcher
+// itself may need more than the program gets.
 func (s *supervisor) setRlimits() error {
 	for resource, value := range map[int]int64{
 		unix.RLIMIT_DATA:       s.Limits.Memory,
@@ -204,7 +215,8 @@ func (s *supervisor) setRlimits() error {
 	} {
 		var limit unix.Rlimit
 		err := unix.Prlimit(s.pid, resource, nil, &limit)
-		if lower := min(limit.Max, uint64(value)); err == nil {
+		if err == nil {
+			lower := min(limit.Max, uint64(value))
 			err = unix.Prlimit(s.pid, resource, &unix.Rlimit{Cur: lower, Max: lower}, nil)
 		}
 		if err != nil {
@@ -214,50 +226,51 @@ func (s *supervisor) setRlimits() error {
 	return nil
 }
 
-// openSocket gives the program one end of a socket pair in place of a TCP or UDP socket, and the proxy or the resolver the other.
-// So the program never holds a socket that could reach a network.
+// openSocket emulates socket(2). Instead of a TCP or UDP socket, the program gets one end of a Unix socket pair, and the proxy
+// or the resolver gets the other. So the program never has a socket that could reach a network.
 func (s *supervisor) openSocket(n *notification) response {
 	kind := int(uint32(n.args[1]))
 	flags := kind & (unix.SOCK_NONBLOCK | unix.SOCK_CLOEXEC)
 	serve := s.proxy.add
-	switch kind &^= flags; {
+	kind &^= flags
+	switch {
 	case kind == unix.SOCK_DGRAM && s.Resolver != nil:
-		kind = unix.SOCK_SEQPACKET
-		serve = s.answerQuery // which keeps messages apart too, and reports that the program has gone
+		kind = unix.SOCK_SEQPACKET // keeps message boundaries like SOCK_DGRAM, and also reports when the program closes its end
+		serve = s.serveDNSQuery
 	case kind != unix.SOCK_STREAM || s.Proxy == nil:
-		return refuse(unix.EACCES)
+		return errnoResponse(unix.EACCES)
 	}
 	pair, err := unix.Socketpair(unix.AF_UNIX, kind|flags|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
-		return refuse(unix.EMFILE)
+		return errnoResponse(unix.EMFILE)
 	}
 	defer unix.Close(pair[0])
 	file := os.NewFile(uintptr(pair[1]), "proxy")
 	defer file.Close()
 	conn, err := net.FileConn(file)
 	if err != nil || !serve(conn) {
-		return refuse(unix.EMFILE)
+		return errnoResponse(unix.EMFILE)
 	}
 	fd, errno := s.ioctl(unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&addFD{id: n.id, source: uint32(pair[0]), openFlags: unix.O_CLOEXEC}))
 	if errno != 0 {
-		return refuse(errno)
+		return errnoResponse(errno)
 	}
 	return response{value: fd}
 }
 
-// answerQuery answers one DNS query. Go opens a socket for each.
-func (s *supervisor) answerQuery(conn net.Conn) bool {
+// serveDNSQuery answers one DNS query in the background, and always returns true. Go opens a new socket for each query.
+func (s *supervisor) serveDNSQuery(conn net.Conn) bool {
 	go func() {
 		defer conn.Close()
 		query := make([]byte, blockSize)
 		if n, err := conn.Read(query); err == nil {
-			_, _ = conn.Write(s.Resolver(query[:n])) // the program has gone
+			_, _ = conn.Write(s.Resolver(query[:n])) // fails only if the program has closed its end
 		}
 	}()
 	return true
 }
 
-// proxySockaddr is the proxy's address as a struct sockaddr_in.
+// proxySockaddr returns the proxy's address as a struct sockaddr_in.
 func proxySockaddr() []byte {
 	address := make([]byte, unix.SizeofSockaddrInet4)
 	binary.NativeEndian.PutUint16(address, unix.AF_INET)
@@ -266,38 +279,41 @@ func proxySockaddr() []byte {
 	return address
 }
 
-// connect never reaches the kernel: every socket leads to the proxy or the resolver already. The address only decides whether the program is told so.
-func (s *supervisor) connect(n *notification) response {
+// emulateConnect emulates connect(2). Every socket is already connected to the proxy or the resolver, so the call never reaches
+// the kernel. It reports EACCES for any other address, and success otherwise.
+func (s *supervisor) emulateConnect(n *notification) response {
 	address := make([]byte, 8) // family, port and IP
 	const dnsPort = 53         // on the proxy's IP, which is the default without /etc/resolv.conf
 	resolver := proxySockaddr()
 	binary.BigEndian.PutUint16(resolver[2:], dnsPort)
 	if _, err := s.openMemory(n).ReadAt(address, int64(n.args[1])); err == nil && !bytes.HasPrefix(proxySockaddr(), address) && !bytes.HasPrefix(resolver, address) {
-		return refuse(unix.EACCES)
+		return errnoResponse(unix.EACCES)
 	}
 	return response{}
 }
 
-// getSocketName reports a TCP address. Without one, Go dials three times before it accepts the connection.
+// getSocketName emulates getsockname(2) and reports a TCP address. Without one, Go dials three times before it accepts the
+// connection.
 func (s *supervisor) getSocketName(n *notification) response {
 	address := proxySockaddr()
 	size := make([]byte, 4)
 	address[2]++ // another port than the proxy's
 	memory := s.openMemory(n)
 	if _, err := memory.ReadAt(size, int64(n.args[2])); err != nil || int(binary.NativeEndian.Uint32(size)) < len(address) {
-		return refuse(unix.EINVAL)
+		return errnoResponse(unix.EINVAL)
 	}
 	// This could write to read-only mappings, whose copies RLIMIT_DATA does not count.
 	if s.chargeWrite(2*blockSize) != nil {
-		return refuse(unix.ENOBUFS)
+		return errnoResponse(unix.ENOBUFS)
 	}
 	if _, err := memory.WriteAt(address, int64(n.args[1])); err != nil {
-		return refuse(unix.EFAULT)
+		return errnoResponse(unix.EFAULT)
 	}
 	return response{}
 }
 
-// openMemory returns nil, on which reads fail, if the system does not let a process see its child's memory.
+// openMemory returns the program's /proc/PID/mem. It returns nil, on which reads fail, if the system does not let a process
+// access its child's memory.
 func (s *supervisor) openMemory(n *notification) *os.File {
 	if s.memory == nil {
 		s.memory, _ = os.OpenFile(fmt.Sprintf("/proc/%d/mem", s.pid), os.O_RDWR, 0)
@@ -317,7 +333,7 @@ type proxyListener struct {
 	once   sync.Once
 }
 
-// add closes the connection and returns false if the backlog is full.
+// add queues a connection for Accept. If the backlog is full, it closes the connection and returns false.
 func (l *proxyListener) add(conn net.Conn) bool {
 	select {
 	case l.conns <- conn:

@@ -1,4 +1,4 @@
-// Package zoneloss answers: what would the loss of each availability zone cost this cluster?
+// Package zoneloss computes the impact on a cluster of losing each of its availability zones.
 //
 // [Assess] is a pure function of a topology, and [Regressions] compares two of its results. Both describe the layout, and
 // assume that everything outside the lost zone is healthy.
@@ -20,7 +20,7 @@ type Impact struct {
 	Zone string `json:"zone"`
 	// Etcd is sorted by name.
 	Etcd []Quorum `json:"etcd,omitempty"`
-	// APIServers counts the instances that run one, and APIServersLeft those that are outside the zone.
+	// APIServers counts the instances that run an API server, and APIServersLeft those outside the zone.
 	APIServers     int `json:"apiServers"`
 	APIServersLeft int `json:"apiServersLeft"`
 	// LosesLoadBalancer is set if the API's load balancer is only in this zone.
@@ -34,7 +34,7 @@ type Impact struct {
 	Shortfall int `json:"shortfall"`
 }
 
-// A Quorum is what is left of an etcd cluster.
+// A Quorum counts the members of one etcd cluster that survive the loss of a zone. Kept is set if they are a majority.
 type Quorum struct {
 	Name    string `json:"name"`
 	Members int    `json:"members"`
@@ -42,8 +42,9 @@ type Quorum struct {
 	Kept    bool   `json:"quorumKept"`
 }
 
-// Assess returns an impact for each zone that has a subnet, sorted by zone. desired has the desired capacity of groups. It is
-// kept within each group's bounds, so a group that is not in it counts at its minimum.
+// Assess returns the impact of losing each zone that has a subnet, sorted by zone. desired has the desired capacity of each
+// Auto Scaling group. It is clamped to the group's minimum and maximum, so a group that is missing from desired counts at its
+// minimum.
 func Assess(t topology.Topology, desired map[topology.Ref]int) (impacts []Impact) {
 	zoneOf := map[topology.Ref]string{}
 	for _, s := range topology.Of[topology.Subnet](t) {
@@ -53,18 +54,20 @@ func Assess(t topology.Topology, desired map[topology.Ref]int) (impacts []Impact
 		if zone == "" {
 			continue
 		}
-		i := Impact{Zone: zone, Etcd: assessEtcd(t, zone), LosesLoadBalancer: losesLoadBalancer(t, zoneOf, zone), NATFor: natDependents(t, zoneOf, zone)}
+		i := Impact{Zone: zone, Etcd: assessEtcd(t, zone), LosesLoadBalancer: losesLoadBalancer(t, zoneOf, zone), NATFor: zonesUsingNATIn(t, zoneOf, zone)}
 		i.countInstances(t, desired)
 		impacts = append(impacts, i)
 	}
 	return impacts
 }
 
+// assessEtcd returns what is left of each etcd cluster without the zone, sorted by name.
 func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 	byName := map[string]Quorum{}
 	for _, v := range topology.EtcdVolumes(t) {
 		q := byName[v.EtcdCluster]
-		if q.Members++; v.Zone != zone {
+		q.Members++
+		if v.Zone != zone {
 			q.Left++
 		}
 		byName[v.EtcdCluster] = q
@@ -78,10 +81,11 @@ func assessEtcd(t topology.Topology, zone string) (all []Quorum) {
 	return all
 }
 
-// countInstances spreads each group evenly over its zones, as Auto Scaling does.
+// countInstances fills in the API server and worker figures. It assumes that each group is spread evenly over its zones, as
+// Auto Scaling does.
 func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]int) {
 	lostWorkers := 0.0
-	room := 0
+	capacityElsewhere := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
 		size := max(g.Min, min(desired[g.Ref()], g.Max))
 		lost := 0.0
@@ -99,17 +103,18 @@ func (i *Impact) countInstances(t topology.Topology, desired map[topology.Ref]in
 			i.Workers += size
 			lostWorkers += lost
 			if slices.ContainsFunc(g.Zones, func(zone string) bool { return zone != i.Zone }) {
-				room += g.Max
+				capacityElsewhere += g.Max
 			}
 		default:
 		}
 	}
 	if i.Workers > 0 {
 		i.WorkerPercent = int(math.Round(100 * lostWorkers / float64(i.Workers)))
-		i.Shortfall = max(0, i.Workers-room)
+		i.Shortfall = max(0, i.Workers-capacityElsewhere)
 	}
 }
 
+// losesLoadBalancer reports whether all subnets of the API's load balancers are in the zone.
 func losesLoadBalancer(t topology.Topology, zoneOf map[topology.Ref]string, zone string) bool {
 	var subnets []topology.Ref
 	for _, b := range topology.Of[topology.LoadBalancer](t) {
@@ -127,18 +132,21 @@ func losesLoadBalancer(t topology.Topology, zoneOf map[topology.Ref]string, zone
 	return len(subnets) > 0 && !slices.ContainsFunc(subnets, func(s topology.Ref) bool { return zoneOf[s] != zone })
 }
 
-func natDependents(t topology.Topology, zoneOf map[topology.Ref]string, zone string) (zones []string) {
-	var used []topology.Ref
+// zonesUsingNATIn returns the other zones, sorted, whose instances route through a NAT gateway in the zone.
+func zonesUsingNATIn(t topology.Topology, zoneOf map[topology.Ref]string, zone string) (zones []string) {
+	var instanceSubnets []topology.Ref
 	for _, g := range topology.Of[topology.AutoScalingGroup](t) {
-		used = append(used, g.Subnets...)
+		instanceSubnets = append(instanceSubnets, g.Subnets...)
 	}
-	throughZone := func(r topology.Route) bool {
+	targetsNATInZone := func(r topology.Route) bool {
 		nat, found := topology.Find[topology.NATGateway](t, r.Target)
 		return found && zoneOf[nat.Subnet] == zone
 	}
 	for _, table := range topology.Of[topology.RouteTable](t) {
 		for _, subnet := range table.Subnets {
-			if other := zoneOf[subnet]; other != zone && other != "" && slices.Contains(used, subnet) && slices.ContainsFunc(table.Routes, throughZone) {
+			other := zoneOf[subnet]
+			isInOtherZone := other != zone && other != ""
+			if isInOtherZone && slices.Contains(instanceSubnets, subnet) && slices.ContainsFunc(table.Routes, targetsNATInZone) {
 				zones = append(zones, other)
 			}
 		}
@@ -147,7 +155,7 @@ func natDependents(t topology.Topology, zoneOf map[topology.Ref]string, zone str
 	return slices.Compact(zones)
 }
 
-// LosesQuorum reports whether any etcd cluster does.
+// LosesQuorum reports whether any etcd cluster loses its quorum.
 func (i Impact) LosesQuorum() bool {
 	return slices.ContainsFunc(i.Etcd, func(q Quorum) bool { return !q.Kept })
 }
@@ -157,12 +165,12 @@ func (i Impact) LosesAPI() bool {
 	return i.LosesLoadBalancer || i.APIServers > 0 && i.APIServersLeft == 0
 }
 
-// Columns are the titles of [Impact.Cells].
+// Columns returns the column headings for [Impact.Cells].
 func Columns() []string {
 	return []string{"etcd quorum", "API endpoints", "NAT lost in", "Workers lost", "Other zones can replace them"}
 }
 
-// Cells describe the impact in a table, after its zone.
+// Cells returns the impact as a table row, without the leading cell for the zone.
 func (i Impact) Cells() []string {
 	quorum := "-"
 	api := fmt.Sprintf("%d of %d left", i.APIServersLeft, i.APIServers)
@@ -170,7 +178,8 @@ func (i Impact) Cells() []string {
 	growth := "yes"
 	if len(i.Etcd) > 0 {
 		worst := slices.MinFunc(i.Etcd, func(a, b Quorum) int { return (a.Left - a.Members/2) - (b.Left - b.Members/2) })
-		if quorum = "kept"; !worst.Kept {
+		quorum = "kept"
+		if !worst.Kept {
 			quorum = "lost"
 		}
 		quorum += fmt.Sprintf(" (%d of %d)", worst.Left, worst.Members)
@@ -187,10 +196,12 @@ func (i Impact) Cells() []string {
 	return []string{quorum, api, nat, fmt.Sprintf("%d%% of %d", i.WorkerPercent, i.Workers), growth}
 }
 
-// shareTolerance is in percentage points. Less than that comes with ordinary scaling.
+// shareTolerance is by how many percentage points a zone's share of the workers may exceed the previous largest share without
+// being a regression. Ordinary scaling causes smaller shifts.
 const shareTolerance = 10
 
-// Regressions says in one sentence what got worse; empty if nothing did, or if there was no cluster before.
+// Regressions returns one sentence on how a change makes zone loss worse. It returns "" if nothing gets worse, or if there was
+// no cluster before.
 func Regressions(before, after []Impact) string {
 	if len(before) == 0 || len(before[0].Etcd) == 0 {
 		return ""
@@ -203,7 +214,7 @@ func Regressions(before, after []Impact) string {
 		if i := slices.IndexFunc(before, func(b Impact) bool { return b.Zone == now.Zone }); i >= 0 {
 			was = before[i]
 		}
-		if text := strings.Join(now.worseThan(was, largestShare), ", "); text != "" {
+		if text := strings.Join(now.regressionsSince(was, largestShare), ", "); text != "" {
 			if zones[text] == nil {
 				texts = append(texts, text)
 			}
@@ -219,7 +230,9 @@ func Regressions(before, after []Impact) string {
 	return "after this change, " + strings.Join(texts, "; ")
 }
 
-func (i Impact) worseThan(was Impact, largestShare int) (effects []string) {
+// regressionsSince returns a phrase for each way in which the impact is worse than it was. largestShare is the largest
+// WorkerPercent of any zone before the change.
+func (i Impact) regressionsSince(was Impact, largestShare int) (effects []string) {
 	if i.LosesQuorum() && !was.LosesQuorum() {
 		effects = append(effects, "cost etcd its quorum")
 	}

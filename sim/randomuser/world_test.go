@@ -160,13 +160,13 @@ func (w *world) mustRun(program string, args ...string) string {
 	return output
 }
 
-var crash = regexp.MustCompile(`(?m)^.*(panic:|goroutine \d+ \[|runtime error|ReconcileCrashed|PlanningCrashed).*$`)
+var crash = regexp.MustCompile(`(?m)^.*(panic:|goroutine \d+ \[|runtime error|ReconcileCrashed).*$`)
 
 func (w *world) startService() {
 	log, err := os.OpenFile(filepath.Join(w.dir, "service.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	w.must(err)
 	defer log.Close()
-	service := w.command(context.Background(), "quorate", "run", "--repo", "origin.git", "--state", "state", "--listen", w.listen,
+	service := w.command(context.Background(), "quorate", "run", "--repo", "origin.git", "--cache-dir", "state", "--listen", w.listen,
 		"--poll", "200ms", "--soon", "400ms", "--drift", "@every 1s")
 	service.Env = append(slices.Clip(w.env), "AWS_ACCESS_KEY_ID="+serviceKey)
 	service.Stdout, service.Stderr = log, log

@@ -132,7 +132,7 @@ func (c *cluster) create(t *testing.T) {
 	t.Helper()
 	c.run(t, "git init -q --bare -b main clusters.git; git init -q -b main clusters")
 	c.commit(t, c.spec, "Add a cluster")
-	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --state state")
+	service := c.shell(t.Context(), "exec quorate run --repo clusters.git --poll 2s --soon 5s --cache-dir state")
 	service.Stderr = c.createLog(t, "quorate.log")
 	must(t, service.Start())
 	t.Cleanup(func() { _ = service.Wait() })

@@ -1,7 +1,7 @@
-// Package access answers: how does Quorate reach a cluster's AWS account, state store, etcd and Kubernetes API?
+// Package access opens the clients for a cluster's AWS account, state store, etcd and Kubernetes API.
 //
-// A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner] and [checkup.Sources] that all
-// commands share, and the [apply.Applier], whose clients work only under the cluster's lease. Start with [New].
+// Start with [New]. A [Provider] opens and caches the clients. It builds the read-only [reconcile.Planner] and [checkup.Sources]
+// that all commands share, and the [apply.Applier], whose clients work only while the cluster's lease is held.
 package access
 
 import (
@@ -44,8 +44,8 @@ type Config struct {
 	Proxies map[string]string
 	// Kubeconfig is a file with a context for each cluster, or a directory with a file for each.
 	Kubeconfig string
-	// UseKeys allows signing client certificates with the CA keys in the state store. If the role may not read them, that
-	// is an error only with RequireKeys.
+	// UseKeys allows signing client certificates with the CA keys in the state store. If the role may not read the keys, that is
+	// an error only with RequireKeys.
 	UseKeys, RequireKeys bool
 	// ReadOnly makes every client reject mutating calls.
 	ReadOnly bool
@@ -53,13 +53,13 @@ type Config struct {
 	RateLimit float64
 	// OnAnswer, if set, is called after every AWS request, from many goroutines.
 	OnAnswer func(awsapi.Answer)
-	// Environment is the outside world. Its zero value is the real one.
+	// Environment replaces external systems in the demo and in tests. The zero value uses the real ones.
 	Environment Environment
 }
 
-// Environment lets the demo and tests replace parts of the outside world. It cannot switch a safeguard off.
+// Environment lets the demo and tests replace external systems. It cannot disable a safety check.
 type Environment struct {
-	// HTTP replaces the connection to AWS, and MaxBackoff the longest delay before the SDK retries a call.
+	// HTTP replaces the HTTP client for AWS. MaxBackoff replaces the longest delay before the SDK retries a call.
 	HTTP       *http.Client
 	MaxBackoff time.Duration
 	// Now replaces AWS's clock.
@@ -70,15 +70,15 @@ type Environment struct {
 	ProbeInterval, ProbeTimeout time.Duration
 	// Etcd replaces the etcd members.
 	Etcd apply.Etcd
-	// Kubernetes replaces the Kubernetes API. If it returns nil, there is no access to it.
+	// Kubernetes replaces the Kubernetes API. Returning nil simulates having no access to the API.
 	Kubernetes func() apply.Nodes
-	// Channel replaces the hosts of kops's channels.
+	// Channel replaces the download of kops channels.
 	Channel channel.Fetch
-	// Renderer replaces the one that runs the installed kops. Kops also replaces kops's files in the state store,
-	// for instances that do not boot from them.
+	// Renderer replaces the renderer that runs the installed kops. Kops goes further and also replaces kops's files in the state
+	// store, for simulated instances that do not boot from them.
 	Renderer bootfiles.Renderer
 	Kops     reconcile.Kops
-	// Schema checks the fields of manifests where Renderer or Kops is set. If it is nil, they are not checked there.
+	// Schema checks manifest fields when Renderer or Kops is set. If it is nil, fields are not checked in that case.
 	Schema desired.SchemaFunc
 }
 
@@ -87,10 +87,11 @@ type Provider struct {
 	cfg   Config
 	calls *awsapi.Calls
 	pool  *awsapi.Pool
-	cache sync.Map // values read from state stores; see cached
-	// immutable is what AWS never changes; see cacheOf.
+	cache sync.Map // values read from state stores and STS; see readThroughCache
+	// immutable caches data that never changes in AWS. Access it through cacheOf.
 	immutable *durable.Cache
-	// inventories are by Account. transports lead to the Kubernetes APIs that were used last, by cluster name.
+	// inventories maps an [Account] to its inventory. transports maps a cluster name to the HTTP transport that was last used for
+	// its Kubernetes API.
 	inventories, transports sync.Map
 
 	mu       sync.Mutex
@@ -101,7 +102,7 @@ type Provider struct {
 	registries rendering.Registries
 }
 
-// New makes a Provider. It makes no network call.
+// New creates a Provider. It makes no network call.
 func New(cfg Config) *Provider {
 	if cfg.Environment.Now == nil {
 		cfg.Environment.Now = awsapi.Now
@@ -109,7 +110,7 @@ func New(cfg Config) *Provider {
 	return &Provider{cfg: cfg, immutable: newAWSCache(cfg.Environment), calls: &awsapi.Calls{}, pool: awsapi.NewPool(cfg.RateLimit), accounts: map[Account]*accountClients{}, clusters: map[string]*clients{}}
 }
 
-// Derive makes a Provider with other roles or rights, which shares this one's connections, proxies and rate limits.
+// Derive creates a Provider with different roles or permissions that shares p's connections, proxies and rate limits.
 func (p *Provider) Derive(cfg Config) *Provider {
 	cfg.Proxy = p.cfg.Proxy
 	cfg.Proxies = p.cfg.Proxies
@@ -118,13 +119,14 @@ func (p *Provider) Derive(cfg Config) *Provider {
 	return derived
 }
 
-// Now is the time by AWS's clock.
+// Now returns the current time according to AWS's clock.
 func (p *Provider) Now() time.Time { return p.cfg.Environment.Now() }
 
-// Calls counts the AWS requests that were sent so far, retries included.
+// Calls returns the number of AWS requests sent so far, including retries.
 func (p *Provider) Calls() int { return p.calls.Total() }
 
-// Trim drops all cached clients if there are limit or more: a pull request can name any number of clusters.
+// Trim drops all cached clients once there are clients for limit or more clusters. It bounds memory, because pull requests can
+// name any number of clusters.
 func (p *Provider) Trim(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -135,19 +137,20 @@ func (p *Provider) Trim(limit int) {
 	}
 }
 
-// An Account is a region as one role sees it. Its clusters share their clients and their inventory.
+// An Account is a combination of region and IAM role. Clusters with the same Account share their clients and their inventory.
 type Account struct {
 	Region string
 	// Role and ExternalID are empty for the default credentials.
 	Role, ExternalID string
 }
 
-// AccountOf needs only the cluster's Name and Region.
+// AccountOf returns the region and role that are used for a cluster. It needs only the cluster's Name and Region.
 func (p *Provider) AccountOf(c desired.Cluster) Account {
 	return Account{c.Region, cmp.Or(p.cfg.Roles[c.Name], p.cfg.Role), cmp.Or(p.cfg.ExternalIDs[c.Name], p.cfg.ExternalID)}
 }
 
-func (p *Provider) options(cluster, region string) awsapi.Options {
+// awsOptions returns the options for read-only AWS clients that use the cluster's role in the given region.
+func (p *Provider) awsOptions(cluster, region string) awsapi.Options {
 	a := p.AccountOf(desired.Cluster{Name: cluster, Region: region})
 	return awsapi.Options{
 		Region: region, RoleARN: a.Role, ExternalID: a.ExternalID, SessionName: sessionName(""),
@@ -158,19 +161,19 @@ func (p *Provider) options(cluster, region string) awsapi.Options {
 // accountClients are shared by the clusters of an [Account].
 type accountClients struct {
 	reader awsapi.Clients
-	// stores reads kops state stores; notes also writes Quorate's own objects beside them.
+	// stores reads kops state stores. notes can also write Quorate's own objects in those buckets.
 	stores, notes *kopsstore.Buckets
 }
 
-// clients are those of one cluster.
+// clients holds the AWS clients and the current lease of one cluster.
 type clients struct {
 	*accountClients
-	// lease is that of the running reconcile; nil before the first.
+	// lease is the lease of the running reconcile. It is nil before the first reconcile.
 	lease atomic.Pointer[lease.Lease]
 }
 
-// guard rejects a mutating call unless the cluster's lease is held.
-func (c *clients) guard(ctx context.Context, operation string) error {
+// requireLease rejects a mutating call unless the cluster's lease is held.
+func (c *clients) requireLease(ctx context.Context, operation string) error {
 	held := c.lease.Load()
 	if held == nil {
 		return fmt.Errorf("%s was not sent: the lease is not held", operation)
@@ -178,23 +181,25 @@ func (c *clients) guard(ctx context.Context, operation string) error {
 	return held.Guard(ctx, operation)
 }
 
-// guardCluster is guard for changes to Kubernetes and etcd, which a reconcile that only polls must not make.
-func (c *clients) guardCluster(ctx context.Context, operation string) error {
+// guardClusterWrite guards changes to Kubernetes and etcd. Like requireLease, it needs the lease. It also rejects changes from a
+// reconcile that only polls.
+func (c *clients) guardClusterWrite(ctx context.Context, operation string) error {
 	if err := awsapi.CheckFresh(ctx); err != nil {
 		return err
 	}
-	return c.guard(ctx, operation)
+	return c.requireLease(ctx, operation)
 }
 
-// deadline is when mutating calls must have finished.
-func (c *clients) deadline() time.Time {
+// leaseDeadline returns the time by which mutating calls must have finished. It is zero if there is no lease.
+func (c *clients) leaseDeadline() time.Time {
 	if held := c.lease.Load(); held != nil {
 		return held.Until()
 	}
 	return time.Time{}
 }
 
-func (p *Provider) clients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
+// clusterClients returns the cached clients of a cluster, and creates them on first use.
+func (p *Provider) clusterClients(ctx context.Context, cluster desired.Cluster) (*clients, error) {
 	shared, err := p.accountClients(ctx, cluster)
 	if err != nil {
 		return nil, err
@@ -208,12 +213,13 @@ func (p *Provider) clients(ctx context.Context, cluster desired.Cluster) (*clien
 	return p.clusters[key], nil
 }
 
+// accountClients returns the cached clients of the cluster's [Account], and creates them on first use.
 func (p *Provider) accountClients(ctx context.Context, cluster desired.Cluster) (*accountClients, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	key := p.AccountOf(cluster)
 	if p.accounts[key] == nil {
-		reader, err := awsapi.Load(ctx, p.options(cluster.Name, cluster.Region))
+		reader, err := awsapi.Load(ctx, p.awsOptions(cluster.Name, cluster.Region))
 		if err != nil {
 			return nil, err
 		}
@@ -223,18 +229,20 @@ func (p *Provider) accountClients(ctx context.Context, cluster desired.Cluster) 
 	return p.accounts[key], nil
 }
 
-// writer returns clients that change the cluster under its lease. An assumed role gets a new session for each commit.
-func (p *Provider) writer(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
-	o := p.options(cluster.Name, cluster.Region)
+// newWriteClients returns AWS clients that can change the cluster while its lease is held. An assumed role gets a new session for
+// each commit.
+func (p *Provider) newWriteClients(ctx context.Context, c *clients, cluster desired.Cluster, commit string) (awsapi.Clients, error) {
+	o := p.awsOptions(cluster.Name, cluster.Region)
 	o.SessionName = sessionName(commit)
 	if !p.cfg.ReadOnly {
-		o.Guard = c.guard
-		o.Until = c.deadline
+		o.Guard = c.requireLease
+		o.Until = c.leaseDeadline
 	}
 	return awsapi.Load(ctx, o)
 }
 
-// sessionName leads from CloudTrail back to Git. STS allows 64 characters.
+// sessionName returns the STS session name. It includes the commit, so that a CloudTrail event can be traced back to Git. STS
+// allows 64 characters.
 func sessionName(commit string) string {
 	if commit == "" {
 		return "quorate"
@@ -245,14 +253,14 @@ func sessionName(commit string) string {
 // Buckets opens state stores for reading, with the role of the cluster.
 func (p *Provider) Buckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		return awsapi.Load(ctx, p.options(cluster.Name, region))
+		return awsapi.Load(ctx, p.awsOptions(cluster.Name, region))
 	})
 }
 
-// WritableBuckets opens state stores with clients that can put and delete objects without a lease, and do nothing else.
+// WritableBuckets opens state stores for writing without a lease. The only mutating calls allowed are PutObject and DeleteObject.
 func (p *Provider) WritableBuckets(cluster desired.Cluster) *kopsstore.Buckets {
 	return kopsstore.NewBuckets(cluster.Region, func(ctx context.Context, region string) (awsapi.Clients, error) {
-		o := p.options(cluster.Name, region)
+		o := p.awsOptions(cluster.Name, region)
 		o.MaxAttempts = 3
 		o.MaxBackoff = min(cmp.Or(o.MaxBackoff, time.Second), time.Second)
 		if !p.cfg.ReadOnly {
@@ -271,16 +279,16 @@ func allowObjectWrites(_ context.Context, operation string) error {
 
 // Notes opens the .quorate folder beside the cluster's folder in its state store.
 func (p *Provider) Notes(ctx context.Context, cluster desired.Cluster) (kopsstore.Notes, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
 	return c.notes.Notes(ctx, cluster.ConfigBase)
 }
 
-// Events looks up in CloudTrail who changed a resource of the cluster.
+// Events returns a function that queries CloudTrail for who changed a resource of the cluster.
 func (p *Provider) Events(ctx context.Context, cluster desired.Cluster) (drift.Events, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -297,19 +305,22 @@ func (p *Provider) Events(ctx context.Context, cluster desired.Cluster) (drift.E
 
 type cacheEntry struct {
 	value any
-	// denied is the error of a role that may not read the value.
+	// denied is the access-denied error if the role may not read the value.
 	denied  error
 	expires time.Time
 }
 
-// cacheTTL is shorter than the rollout between two steps of a key rotation.
+// cacheTTL is how long readThroughCache keeps a value. It is shorter than the rollout between two steps of a CA key rotation.
 const cacheTTL = 5 * time.Minute
 
-// cached returns the value under the key, and reads it if it is missing or expired. Nothing expires under [WithCachedKeys], and only
-// there is a denial not tried again.
-func cached[T any](ctx context.Context, p *Provider, key string, read func() (T, error)) (T, error) {
+// readThroughCache returns the cached value for key, and calls read if it is missing or expired. Under [WithCachedKeys], entries
+// never expire and a cached access-denied error is returned too. Otherwise a denied read is always retried.
+func readThroughCache[T any](ctx context.Context, p *Provider, key string, read func() (T, error)) (T, error) {
 	if found, ok := p.cache.Load(key); ok {
-		if entry := found.(cacheEntry); ctx.Value(cachedKeysKey{}) != nil || entry.denied == nil && time.Now().Before(entry.expires) {
+		entry := found.(cacheEntry)
+		acceptsStale := ctx.Value(cachedKeysKey{}) != nil
+		isFresh := entry.denied == nil && time.Now().Before(entry.expires)
+		if acceptsStale || isFresh {
 			return entry.value.(T), entry.denied
 		}
 	}

@@ -23,12 +23,12 @@ func TestKubernetesIsOpenedWithTheAuthorityInTheStateStoreOnlyWhenAsked(t *testi
 		return d.DialContext(ctx, network, strings.TrimPrefix(k8s.Config.Host, "https://"))
 	}}})
 
-	if k, err := r.kubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
+	if k, err := r.openKubernetes(t.Context(), cluster); k != nil || err != nil || len(region.Calls()) > 0 {
 		t.Fatalf("nobody asked for it: %v, %v, %v", k, err, region.Calls())
 	}
 	r.cfg.UseKeys = true
 	for range 2 {
-		k, err := r.kubernetes(t.Context(), cluster)
+		k, err := r.openKubernetes(t.Context(), cluster)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,9 +8,10 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
-// Backups lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and ConfigBase.
+// Backups returns a client that lists and verifies a cluster's etcd backups. It needs only the cluster's Name, Region and
+// ConfigBase.
 func (p *Provider) Backups(ctx context.Context, cluster desired.Cluster) (backups.Client, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return backups.Client{}, err
 	}
@@ -26,9 +27,9 @@ func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) (
 	return client.Load(ctx, settings)
 }
 
-// EtcdSnapshots is [vitals.EtcdSnapshots].
+// EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes; see [vitals.EtcdSnapshots].
 func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]vitals.EtcdSnapshot, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}

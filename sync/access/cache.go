@@ -10,7 +10,8 @@ import (
 // maxAWSCacheBytes is enough for 1,000 clusters with kops's default addons.
 const maxAWSCacheBytes = 256 << 20
 
-// newAWSCache holds objects of state stores and versions of launch templates. A replaced AWS shares none with other processes.
+// newAWSCache returns the cache for state store objects and launch template versions. With a simulated AWS the cache is in memory
+// only, so that no other process reads its entries.
 func newAWSCache(e Environment) *durable.Cache {
 	if e.HTTP != nil {
 		return &durable.Cache{}
@@ -20,7 +21,8 @@ func newAWSCache(e Environment) *durable.Cache {
 	return cache
 }
 
-// cacheOf keeps a role from seeing what only another one may read.
+// cacheOf returns the AWS cache scoped to the endpoint and the cluster's role, so that one role cannot see what only another may
+// read.
 func (p *Provider) cacheOf(cluster string) durable.SealedCache {
 	return durable.SealedCache{Cache: p.immutable, Scope: os.Getenv("AWS_ENDPOINT_URL") + " " + cmp.Or(p.cfg.Roles[cluster], p.cfg.Role)}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/quorate/quorate/desired/channel"
 )
 
-// NewChannelFetcher fetches kops channels from the hosts that this process's environment allows.
+// NewChannelFetcher returns a function that fetches kops channels from the hosts that the process's environment variables allow.
 func NewChannelFetcher() channel.Fetch {
 	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))...)
 }
 
-// Channels fetches kops channels.
+// Channels returns the function that fetches kops channels, or its replacement from the [Environment].
 func (p *Provider) Channels() channel.Fetch {
 	if replaced := p.cfg.Environment.Channel; replaced != nil {
 		return replaced

@@ -21,19 +21,21 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 )
 
-// checkTimeout bounds one check. All of a cluster's run at the same time.
+// checkTimeout limits the time to evaluate a cluster's health checks, which run concurrently.
 const checkTimeout = 10 * time.Second
 
-// EvaluateChecks returns a result for each check, in the same order. An error makes a check unknown.
+// EvaluateChecks evaluates CloudWatch alarms and Prometheus queries, and returns the results in the order of checks. A check that
+// cannot be evaluated has the state Unknown.
 func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, checks []rules.Check) []validation.CheckResult {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	results := make([]validation.CheckResult, len(checks))
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, check := range checks {
-		all.Go(func() {
+		wg.Go(func() {
 			r := &results[i]
-			if check = check.For(cluster.Name); check.Alarm != "" {
+			check = check.For(cluster.Name)
+			if check.Alarm != "" {
 				r.State, r.Message = p.evaluateAlarm(ctx, cluster, check.Alarm)
 			} else {
 				r.State, r.Message = evaluateQuery(ctx, check)
@@ -41,12 +43,12 @@ func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 			r.Name = check.Name
 		})
 	}
-	all.Wait()
+	wg.Wait()
 	return results
 }
 
 func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, name string) (validation.CheckState, string) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return validation.Unknown, awsapi.Explain(err)
 	}
@@ -68,7 +70,8 @@ func (p *Provider) evaluateAlarm(ctx context.Context, cluster desired.Cluster, n
 	return states[state], fmt.Sprintf("alarm %s is in state %s", name, state)
 }
 
-// evaluateQuery never quotes labels or a response body: its message ends up in a commit status.
+// evaluateQuery runs a Prometheus check and returns its state and a message. The message ends up in a commit status, so it must
+// not quote labels or the response body.
 func evaluateQuery(ctx context.Context, check rules.Check) (validation.CheckState, string) {
 	client, err := promapi.NewClient(promapi.Config{Address: check.Prometheus})
 	if err != nil {
@@ -76,26 +79,29 @@ func evaluateQuery(ctx context.Context, check rules.Check) (validation.CheckStat
 	}
 	result, _, err := promv1.NewAPI(client).Query(ctx, check.Query, time.Time{})
 	if err != nil {
-		if request, is := errors.AsType[*url.Error](err); is {
-			err = request.Err // the URL would fill the status
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
+			err = urlErr.Err // the URL would fill the status
 		}
 		return validation.Unknown, err.Error()
 	}
 	return compareSamples(result, check.Max)
 }
 
-// compareSamples does not take an empty result for a good one: a misspelt metric would never fail.
+// compareSamples fails if any sample is above limit. A result without a number is Unknown, not Passing, because a misspelled
+// metric would otherwise never fail.
 func compareSamples(result model.Value, limit float64) (validation.CheckState, string) {
 	samples, _ := result.(model.Vector)
-	if scalar, is := result.(*model.Scalar); is {
+	if scalar, ok := result.(*model.Scalar); ok {
 		samples = model.Vector{{Value: scalar.Value}}
 	}
 	state := validation.Unknown
 	message := "the query returns no number"
 	for _, sample := range samples {
-		if value := float64(sample.Value); value > limit {
+		value := float64(sample.Value)
+		if value > limit {
 			return validation.Failing, fmt.Sprintf("%.4g is above the maximum of %g", value, limit)
-		} else if !math.IsNaN(value) && sample.Histogram == nil {
+		}
+		if !math.IsNaN(value) && sample.Histogram == nil {
 			state = validation.Passing
 			message = ""
 		}

@@ -11,26 +11,28 @@ import (
 	"github.com/quorate/quorate/sync/checkup"
 )
 
-// noncurrentDays leaves an operator time to recover a document that was deleted by mistake.
+// noncurrentDays is how long the suggested lifecycle rule keeps old object versions. It gives an operator time to recover a
+// document that was deleted by mistake.
 const noncurrentDays = 7
 
-// checkVersioning warns at most, because old versions cost money and stop nothing.
+// checkVersioning checks that old versions of Quorate's objects in the bucket expire. It never fails and only warns, because old
+// versions cost money but break nothing.
 func (d *doctor) checkVersioning(ctx context.Context) findings {
 	if d.planOnly {
-		return passed("plans write nothing to the bucket")
+		return okFinding("plans write nothing to the bucket")
 	}
 	v, err := d.aws.stores.ReadVersioning(ctx, d.cluster.ConfigBase)
 	if err != nil {
-		return finding(checkup.Warning, "not checked: "+awsapi.Explain(err),
+		return newFinding(checkup.Warning, "not checked: "+awsapi.Explain(err),
 			"allow s3:GetBucketVersioning and s3:GetLifecycleConfiguration on the bucket, or ask its owner whether old versions under .quorate/ expire")
 	}
 	if !v.Enabled {
-		return passed("s3://%s keeps no old versions", v.Bucket)
+		return okFinding("s3://%s keeps no old versions", v.Bucket)
 	}
 	if v.Expires {
-		return passed("old versions under s3://%s/%s expire", v.Bucket, v.Prefix)
+		return okFinding("old versions under s3://%s/%s expire", v.Bucket, v.Prefix)
 	}
-	return finding(checkup.Warning,
+	return newFinding(checkup.Warning,
 		fmt.Sprintf("old versions under s3://%s/%s never expire, and every renewal of a lease adds one", v.Bucket, v.Prefix),
 		"add a lifecycle rule: "+formatLifecycleCommand(v))
 }
@@ -50,7 +52,7 @@ func formatLifecycleCommand(v kopsstore.Versioning) string {
 	return fmt.Sprintf(`rules=$(%s) && %s --lifecycle-configuration "$rules"`, get, put)
 }
 
-// formatLifecycleRule sets no ID, so that S3 chooses one that no other rule has.
+// formatLifecycleRule returns the S3 lifecycle rule as JSON. It sets no ID, so that S3 chooses a unique one.
 func formatLifecycleRule(v kopsstore.Versioning) string {
 	selector := `"Prefix":` + quotePrefix(v.Prefix)
 	if !v.LegacyRules {
@@ -59,7 +61,8 @@ func formatLifecycleRule(v kopsstore.Versioning) string {
 	return fmt.Sprintf(`{"Status":"Enabled",%s,"NoncurrentVersionExpiration":{"NoncurrentDays":%d}}`, selector, noncurrentDays)
 }
 
-// quotePrefix returns a JSON string that cannot end the quotes of the shell or of JMESPath: the prefix comes from a manifest.
+// quotePrefix returns prefix as a JSON string that is safe inside shell and JMESPath quotes. The prefix comes from a manifest and
+// is untrusted.
 func quotePrefix(prefix string) string {
 	quoted, _ := json.Marshal(prefix) // a string cannot fail
 	return strings.NewReplacer("'", `\u0027`, "`", `\u0060`).Replace(string(quoted))

@@ -16,19 +16,23 @@ import (
 	"github.com/quorate/quorate/internal/kube"
 )
 
-// forwardTimeout bounds each request that goes through an API server and a kubelet, from wherever kubectl works.
+// forwardTimeout limits each etcd request that is port-forwarded through an API server and a kubelet. It allows for the latency
+// from any host where kubectl works.
 const forwardTimeout = 5 * time.Second
 
-// prober probes the etcd members of a cluster: through the Kubernetes API if there is access to it, else directly.
-func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
+// newEtcdProber returns a prober for the cluster's etcd members. It connects through the Kubernetes API if nodes is not nil, and
+// directly otherwise. Its TLS field is nil if the CA keys are not available.
+func (p *Provider) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
 	dial, err := p.newInstanceDialer(cluster.Name)
 	prober := etcdclient.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
 	if err != nil || !p.cfg.UseKeys {
 		return prober, err
 	}
-	if prober.TLS, err = p.etcdTLS(ctx, cluster); errors.Is(err, fs.ErrNotExist) {
-		return prober, nil // no authority is made yet, and so no member
-	} else if err != nil {
+	prober.TLS, err = p.etcdTLS(ctx, cluster)
+	if errors.Is(err, fs.ErrNotExist) {
+		return prober, nil // the CA does not exist yet, so there are no members
+	}
+	if err != nil {
 		return prober, p.keyError(err)
 	}
 	if nodes != nil {
@@ -39,9 +43,10 @@ func (p *Provider) prober(ctx context.Context, cluster desired.Cluster, nodes *k
 	return prober, nil
 }
 
-// etcdTLS has a certificate for every etcd cluster; Cilium's has an authority of its own.
+// etcdTLS returns a TLS configuration with client certificates for all of the cluster's etcd clusters. Cilium's etcd has its own
+// CA.
 func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.Config, error) {
-	return cached(ctx, p, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
+	return readThroughCache(ctx, p, "etcd/"+cluster.ConfigBase+"/"+cluster.Name, func() (*tls.Config, error) {
 		purposes := []kopskeys.Purpose{kopskeys.Etcd("main")}
 		if cluster.HasEtcd("cilium") {
 			purposes = append(purposes, kopskeys.Etcd("cilium"))
@@ -60,7 +65,7 @@ func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.C
 
 // openCA reads a CA with its private key.
 func (p *Provider) openCA(ctx context.Context, cluster desired.Cluster, purpose kopskeys.Purpose) (kopskeys.Authority, error) {
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}

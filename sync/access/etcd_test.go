@@ -62,15 +62,15 @@ func TestEtcdIsReachedThroughKubernetesWithTheKeyInTheStateStoreOnlyWhenAllowed(
 	}
 
 	r := New(Config{Kubeconfig: kubeconfig})
-	nodes, err := r.kubernetes(t.Context(), cluster)
+	nodes, err := r.openKubernetes(t.Context(), cluster)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := r.prober(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
+	if p, err := r.newEtcdProber(t.Context(), cluster, nodes); err != nil || p.TLS != nil || p.Forward != nil || len(region.Calls()) > 0 {
 		t.Fatalf("nobody allowed it: %+v, %v, %v", p, err, region.Calls())
 	}
 	r.cfg.UseKeys = true
-	p, err := r.prober(t.Context(), cluster, nodes)
+	p, err := r.newEtcdProber(t.Context(), cluster, nodes)
 	if err != nil {
 		t.Fatal(err)
 	}

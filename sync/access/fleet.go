@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/queue"
 )
 
-// Inventory is the same for all clusters of an [Account]. It makes no request.
+// Inventory returns the resource inventory that all clusters of c's [Account] share. It makes no request.
 func (p *Provider) Inventory(c desired.Cluster) *inventory.Account {
 	key := p.AccountOf(c)
 	name := c.Name
@@ -40,13 +40,13 @@ func (p *Provider) Disconnect(cluster string) {
 
 type cachedKeysKey struct{}
 
-// WithCachedKeys returns a context that uses the CA keys which were read last, however old they are. It is for probes: if a key
-// was replaced they fail, and the reconcile that follows reads it again.
+// WithCachedKeys returns a context in which cached CA keys are used however old they are. It is meant for health probes. If a key
+// was replaced, the probe fails and the reconcile that follows reads the key again.
 func WithCachedKeys(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cachedKeysKey{}, true)
 }
 
-// blockingTransport frees the worker of a job whose cluster does not answer.
+// blockingTransport marks each request as blocking in the work queue, so that an unresponsive cluster does not tie up a worker.
 type blockingTransport struct{ next http.RoundTripper }
 
 func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -54,7 +54,7 @@ func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return b.next.RoundTrip(request)
 }
 
-// blockingDialer is [blockingTransport] for connections to etcd.
+// blockingDialer marks each connection attempt to etcd as blocking in the work queue, like [blockingTransport].
 func blockingDialer(dial Dialer) Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		defer queue.Blocking(ctx)()

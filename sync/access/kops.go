@@ -18,10 +18,10 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 )
 
-// kopsVariables are the environment variables that kops copies into what instances boot from.
+// kopsVariables are the environment variables that kops copies into the boot configuration of instances.
 var kopsVariables = []string{"KOPS_BASE_URL", "KOPS_FEATURE_FLAGS", "S3_ENDPOINT", "S3_REGION", "S3_ACCESS_KEY_ID", "S3_SECRET_ACCESS_KEY"}
 
-// Renderer runs kops.
+// Renderer returns the renderer that runs kops, or its replacement from the [Environment].
 func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	if replaced := p.cfg.Environment.Renderer; replaced != nil {
 		return replaced, nil
@@ -29,7 +29,8 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	return p.KopsProgram()
 }
 
-// KopsProgram runs the kops binaries that are installed. It caches their output in the user's cache directory.
+// KopsProgram returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
+// directory.
 func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -42,7 +43,9 @@ func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	}
 	endpoint := os.Getenv("AWS_ENDPOINT_URL")
 	hosts := strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
-	config.Region, config.Checksum, config.Channel = endpoint, rendering.Checksums(endpoint, hosts...), p.Channels()
+	config.Region = endpoint
+	config.Checksum = rendering.Checksums(endpoint, hosts...)
+	config.Channel = p.Channels()
 	if endpoint == "" { // simulated instances pull no images
 		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)
 	}
@@ -50,7 +53,8 @@ func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	return p.renderer, nil
 }
 
-// NewOfflineRenderer renders sketches, for commands that use no network.
+// NewOfflineRenderer returns a renderer for commands that use no network. It can only render sketches, which need no data from
+// AWS.
 func NewOfflineRenderer() (*rendering.Renderer, error) {
 	config, err := rendererConfig()
 	return rendering.New(config), err
@@ -64,16 +68,16 @@ func rendererConfig() (config rendering.Config, err error) {
 	return config, err
 }
 
-// kops renders a cluster with what its state store has.
-func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile.Kops, error) {
+// newKops returns the [reconcile.Kops] that renders the cluster with kops, using the contents of its state store.
+func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconcile.Kops, error) {
 	if replaced := p.cfg.Environment.Kops; replaced != nil {
 		return replaced, nil
 	}
-	kops, err := p.Renderer()
+	renderer, err := p.Renderer()
 	if err != nil {
 		return nil, err
 	}
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -84,9 +88,9 @@ func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile
 		}
 	}
 	return &bootfiles.Furnisher{
-		Renderer: kops, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
+		Renderer: renderer, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
-			return p.account(ctx, c.reader.STS, cluster.Name)
+			return p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
 		},
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
@@ -95,9 +99,9 @@ func (p *Provider) kops(ctx context.Context, cluster desired.Cluster) (reconcile
 	}, nil
 }
 
-// account is the AWS account of the cluster's credentials.
-func (p *Provider) account(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
-	return cached(ctx, p, "account/"+cluster, func() (bootfiles.Account, error) {
+// lookUpAccount returns the ID and partition of the AWS account that the cluster's credentials belong to. The result is cached.
+func (p *Provider) lookUpAccount(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
+	return readThroughCache(ctx, p, "account/"+cluster, func() (bootfiles.Account, error) {
 		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {
 			return bootfiles.Account{}, err

@@ -22,13 +22,15 @@ const (
 	KopsDigestsVariable = "QUORATE_KOPS_SHA256"
 )
 
-// DefaultKopsSources leave out downloads: kops's releases are not signed, and kops writes what runs as root on every node.
+// DefaultKopsSources is the default of --kops-sources. It excludes downloads, because kops releases are not signed and kops
+// generates code that runs as root on every node.
 const DefaultKopsSources = "bundled,path"
 
 // kopsFinders has one finder for each configuration, so that all callers share downloads and digests.
 var kopsFinders sync.Map
 
-// NewKopsFinder finds kops in the sources that the environment allows. It fails if the settings are not valid.
+// NewKopsFinder returns a finder for the kops sources that the environment variables allow. It fails if those settings are
+// invalid.
 func NewKopsFinder() (*kopsbin.Finder, error) {
 	config, err := kopsConfig()
 	if err == nil {
@@ -50,6 +52,7 @@ func FindKops(ctx context.Context, version string) (kopsbin.Binary, error) {
 	return finder.Find(ctx, version)
 }
 
+// kopsConfig builds the configuration of the kops finder from the environment variables.
 func kopsConfig() (kopsbin.Config, error) {
 	config := kopsbin.Config{Digests: splitList(strings.ToLower(os.Getenv(KopsDigestsVariable)))}
 	if cache, err := os.UserCacheDir(); err == nil { // without a home directory nothing is cached

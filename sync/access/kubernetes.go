@@ -27,34 +27,34 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// kubernetes opens the API of a cluster: through a kubeconfig, or with a certificate signed for us by the
-// authority in its state store. It is nil if neither may be used, or has nothing of the cluster: a service
-// must not act through whatever configuration lies about.
-func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
+// openKubernetes opens the cluster's Kubernetes API. It uses --kubeconfig, or else a client certificate signed with the CA in the
+// state store. It returns nil if neither is allowed or has credentials for the cluster. It never falls back to a default
+// kubeconfig, because a service must not act with credentials that it merely finds.
+func (p *Provider) openKubernetes(ctx context.Context, cluster desired.Cluster) (*kube.Cluster, error) {
 	config, err := p.loadKubeconfig(cluster.Name)
 	if err != nil {
 		return nil, fmt.Errorf("--kubeconfig: %w", err)
 	}
 	if config == nil && p.cfg.UseKeys {
-		administrator, err := p.administrator(ctx, cluster)
+		admin, err := p.loadAdminAccess(ctx, cluster)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
-			return nil, nil // no authority is made yet, and so no instance
+			return nil, nil // the CA does not exist yet, so there are no instances
 		case awsapi.NotFound(err):
-			administrator.config.Host = "https://api." + cluster.Name // nothing answers until the load balancer is made
+			admin.config.Host = "https://api." + cluster.Name // unreachable until the load balancer is created
 		case err != nil:
 			return nil, p.keyError(err)
 		}
-		config = rest.CopyConfig(&administrator.config)
+		config = rest.CopyConfig(&admin.config)
 	}
 	if config == nil {
 		return nil, nil
 	}
 	config.UserAgent = "quorate"
-	config.QPS = -1 // the API server says itself when it has too much to do
+	config.QPS = -1 // no client-side rate limit; the API server throttles requests itself
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		p.transports.Store(cluster.Name, next)
-		return blockingTransport{quickRetries{next}}
+		return blockingTransport{quickRetryTransport{next}}
 	})
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
@@ -64,8 +64,9 @@ func (p *Provider) kubernetes(ctx context.Context, cluster desired.Cluster) (*ku
 	return &k, nil
 }
 
-// keyError is nil for a role that may not open keys and was not told to: the caller that needs them says what they are for. Else it
-// names the flag that asked for them, unless AWS would have answered nothing else either.
+// keyError converts an error from reading CA keys for the user. It returns nil if access was denied and RequireKeys is not set,
+// because the caller that needs the keys reports their absence. Otherwise it prefixes the error with --keys-from-state, unless it
+// is a general AWS failure that any other call would have had too.
 func (p *Provider) keyError(err error) error {
 	_, denied := awsapi.Denied(err)
 	if denied && !p.cfg.RequireKeys {
@@ -77,37 +78,40 @@ func (p *Provider) keyError(err error) error {
 	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))
 }
 
-// loadKubeconfig reads the file anew each time, for secrets change under those who mount them. A file has a
-// context of the cluster's name, as `kops export kubeconfig` writes it. A folder has a file for each cluster,
-// as secrets are mounted; there the current context counts if none has the name.
+// loadKubeconfig returns the cluster's configuration from --kubeconfig, or nil if there is none. It rereads the file on every
+// call, because mounted secrets change.
+//
+// A single file must have a context named after the cluster, as `kops export kubeconfig` writes it. A directory has one file for
+// each cluster, like a mounted secret. If such a file has no context with the cluster's name, its current context is used.
 func (p *Provider) loadKubeconfig(cluster string) (*rest.Config, error) {
 	if p.cfg.Kubeconfig == "" {
 		return nil, nil
 	}
-	found, err := os.Stat(p.cfg.Kubeconfig)
+	info, err := os.Stat(p.cfg.Kubeconfig)
 	if err != nil {
 		return nil, err
 	}
 	files := []string{p.cfg.Kubeconfig}
-	if found.IsDir() {
+	if info.IsDir() {
 		files = []string{filepath.Join(p.cfg.Kubeconfig, cluster), filepath.Join(p.cfg.Kubeconfig, cluster+".yaml")}
 	}
 	for _, name := range files {
 		file, err := clientcmd.LoadFromFile(name)
 		switch {
-		case found.IsDir() && errors.Is(err, os.ErrNotExist):
+		case info.IsDir() && errors.Is(err, os.ErrNotExist):
 		case err != nil:
 			return nil, err
 		case file.Contexts[cluster] != nil:
 			return p.buildConfig(file, cluster, cluster)
-		case found.IsDir():
+		case info.IsDir():
 			return p.buildConfig(file, file.CurrentContext, cluster)
 		}
 	}
 	return nil, nil
 }
 
-// buildConfig prefers the file's proxy-url to --proxy. With neither, client-go follows HTTPS_PROXY and NO_PROXY.
+// buildConfig builds the client configuration for one context of a kubeconfig. The file's proxy-url takes precedence over
+// --proxy. With neither, client-go follows HTTPS_PROXY and NO_PROXY.
 func (p *Provider) buildConfig(file *clientcmdapi.Config, context, cluster string) (*rest.Config, error) {
 	proxy, err := p.findProxy(cluster)
 	if err != nil {
@@ -130,7 +134,7 @@ func (p *Provider) buildConfig(file *clientcmdapi.Config, context, cluster strin
 	return config, nil
 }
 
-// findClusterEntry returns nil if the file lacks the context or its cluster.
+// findClusterEntry returns the kubeconfig's cluster entry for a context, or nil if the context or the entry is missing.
 func findClusterEntry(file *clientcmdapi.Config, context string) *clientcmdapi.Cluster {
 	if file.Contexts[context] == nil {
 		return nil
@@ -138,44 +142,46 @@ func findClusterEntry(file *clientcmdapi.Config, context string) *clientcmdapi.C
 	return file.Clusters[file.Contexts[context].Cluster]
 }
 
-// administrator is access by an authority that was read from a state store. The config has no certificate and no
-// key in it: these are made in memory, for an hour at a time.
-type administrator struct {
+// adminAccess is administrator access to the Kubernetes API, based on the CA from the state store. config contains no certificate
+// or key. Those are generated in memory and are valid for one hour.
+type adminAccess struct {
 	// pem returns the trusted certificates, a client certificate and its key.
 	pem    func() (trusted, certificate, key []byte, err error)
 	config rest.Config
-	// servers are the URLs of the API: the running one first, and the wanted one last. There are several only during a change.
+	// servers are the candidate URLs of the API, from the currently running one to the desired one. There are several only while
+	// the endpoint is being changed.
 	servers []string
 }
 
-func (p *Provider) administrator(ctx context.Context, cluster desired.Cluster) (administrator, error) {
-	a, err := cached(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (administrator, error) {
+// loadAdminAccess returns the cluster's cached adminAccess, with config.Host set to the first server that is reachable.
+func (p *Provider) loadAdminAccess(ctx context.Context, cluster desired.Cluster) (adminAccess, error) {
+	a, err := readThroughCache(ctx, p, fmt.Sprint("kubernetes/", cluster.Name, cluster.ConfigBase, cluster.API, cluster.Balancer()), func() (adminAccess, error) {
 		authority, err := p.openCA(ctx, cluster, kopskeys.Kubernetes)
 		if err != nil {
-			return administrator{}, err
+			return adminAccess{}, err
 		}
 		servers, err := p.apiServers(ctx, cluster)
 		if err != nil {
-			return administrator{}, err
+			return adminAccess{}, err
 		}
 		proxy, err := p.chooseAPIProxy(cluster.Name)
 		if err != nil {
-			return administrator{}, err
+			return adminAccess{}, err
 		}
 		transport := authority.Transport(nil, proxy, time.Now)
 		if dial := p.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
 			transport = authority.Transport(dial, nil, time.Now)
 		}
-		return administrator{authority.PEM(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
+		return adminAccess{authority.PEM(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
 	})
 	if err == nil {
-		a.config.Host = firstThatAnswers(ctx, a.config.Transport, a.servers)
+		a.config.Host = firstReachableServer(ctx, a.config.Transport, a.servers)
 	}
 	return a, err
 }
 
-// apiServers is [administrator.servers]. A new name or port works only when the change that brings it is applied, and that
-// may need the API.
+// apiServers returns the candidate URLs of the API: the earlier endpoints first, and the desired one last. A new name or port
+// works only after the change that introduces it is applied, and applying that change may need the API.
 func (p *Provider) apiServers(ctx context.Context, cluster desired.Cluster) (servers []string, err error) {
 	var accepted desired.Settings
 	if store, err := p.ClusterStore(ctx, cluster); err == nil {
@@ -200,12 +206,13 @@ func (p *Provider) apiServers(ctx context.Context, cluster desired.Cluster) (ser
 	return slices.Compact(servers), nil
 }
 
-// answerTimeout is far above the time of a TLS handshake, and below that in which a reconcile gives up on Kubernetes.
-const answerTimeout = 5 * time.Second
+// reachabilityTimeout limits the request that tests one API server URL. It is much longer than a TLS handshake, and shorter than
+// the time after which a reconcile gives up on Kubernetes.
+const reachabilityTimeout = 5 * time.Second
 
-// firstThatAnswers returns the last server, without a request, if no other answers.
-func firstThatAnswers(ctx context.Context, transport http.RoundTripper, servers []string) string {
-	client := http.Client{Transport: transport, Timeout: answerTimeout}
+// firstReachableServer returns the first server that answers GET /version. The last server is the fallback and is not tested.
+func firstReachableServer(ctx context.Context, transport http.RoundTripper, servers []string) string {
+	client := http.Client{Transport: transport, Timeout: reachabilityTimeout}
 	last := len(servers) - 1
 	for _, server := range servers[:last] {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/version", nil)
@@ -222,44 +229,45 @@ func firstThatAnswers(ctx context.Context, transport http.RoundTripper, servers 
 	return servers[last]
 }
 
-// streamConfig is for connections that carry streams, to which the library takes no transport of ours.
+// streamConfig returns the client configuration for streaming connections such as port forwarding. client-go accepts no custom
+// transport for those, so the configuration carries the certificates itself.
 func (p *Provider) streamConfig(ctx context.Context, cluster desired.Cluster) (*rest.Config, error) {
 	if config, err := p.loadKubeconfig(cluster.Name); config != nil || err != nil {
 		return config, err
 	}
-	known, err := p.administrator(ctx, cluster)
+	admin, err := p.loadAdminAccess(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	config := &rest.Config{Host: known.config.Host, Proxy: known.config.Proxy}
-	config.CAData, config.CertData, config.KeyData, err = known.pem()
+	config := &rest.Config{Host: admin.config.Host, Proxy: admin.config.Proxy}
+	config.CAData, config.CertData, config.KeyData, err = admin.pem()
 	return config, err
 }
 
-// portDirect is where kops has TLS passthrough on a load balancer that terminates TLS at 443: a client
-// certificate gets no further than where TLS is terminated.
-const portDirect = 8443
+// tlsPassthroughPort is the port on which kops adds a TLS passthrough listener to a load balancer that terminates TLS on 443. A
+// client certificate reaches the API server only through that listener.
+const tlsPassthroughPort = 8443
 
-// apiServer is the URL of the API servers, as kops puts it into a kubeconfig: by name, or by the load
-// balancer's where the cluster has no DNS.
+// apiServer returns the API URL as kops writes it into a kubeconfig. It uses the cluster's DNS name, or the load balancer's if
+// the cluster has no DNS.
 func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
 	host := cluster.API
 	port := ""
 	if cluster.Balancer().EndsTLS {
-		port = fmt.Sprintf(":%d", portDirect)
+		port = fmt.Sprintf(":%d", tlsPassthroughPort)
 	}
 	if host == "" {
 		var err error
-		if host, err = p.balancerName(ctx, cluster); err != nil {
+		if host, err = p.lookUpBalancerDNSName(ctx, cluster); err != nil {
 			return "", err
 		}
 	}
 	return "https://" + host + port, nil
 }
 
-// balancerName asks AWS for the address of the load balancer in front of the API servers.
-func (p *Provider) balancerName(ctx context.Context, cluster desired.Cluster) (string, error) {
-	a, err := p.clients(ctx, cluster)
+// lookUpBalancerDNSName returns the DNS name of the load balancer in front of the API servers.
+func (p *Provider) lookUpBalancerDNSName(ctx context.Context, cluster desired.Cluster) (string, error) {
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return "", err
 	}
@@ -268,13 +276,13 @@ func (p *Provider) balancerName(ctx context.Context, cluster desired.Cluster) (s
 	case lb.AWSName == "":
 		return "", errors.New("the cluster has neither DNS nor a load balancer to reach its API servers by")
 	case lb.Classic:
-		out, err := a.reader.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{lb.AWSName}})
+		out, err := c.reader.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{lb.AWSName}})
 		if err != nil || len(out.LoadBalancerDescriptions) != 1 {
 			return "", errors.Join(fmt.Errorf("the load balancer %s is not there", lb.AWSName), err)
 		}
 		return aws.ToString(out.LoadBalancerDescriptions[0].DNSName), nil
 	}
-	out, err := a.reader.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{lb.AWSName}})
+	out, err := c.reader.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{lb.AWSName}})
 	if err != nil || len(out.LoadBalancers) != 1 {
 		return "", errors.Join(fmt.Errorf("the load balancer %s is not there", lb.AWSName), err)
 	}

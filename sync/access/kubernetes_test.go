@@ -65,7 +65,7 @@ func stateBucket(t *testing.T, objects map[string]string) *awssim.Region {
 func TestAKeyThatIsNotMadeYetOpensNothing(t *testing.T) {
 	stateBucket(t, nil)
 	r := New(Config{UseKeys: true, RequireKeys: true})
-	if k, err := r.kubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
+	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("got %v, %v", k, err)
 	}
 }
@@ -81,7 +81,7 @@ func TestAKeyThatMayNotBeReadIsOneClearSentence(t *testing.T) {
 	} {
 		region.SetIntercept(func(awssim.Call) awssim.Fate { return c.fate })
 		r := New(Config{UseKeys: true, RequireKeys: true})
-		k, err := r.kubernetes(t.Context(), exampleCluster(t))
+		k, err := r.openKubernetes(t.Context(), exampleCluster(t))
 		if k != nil || err == nil || !strings.HasPrefix(err.Error(), c.want) {
 			t.Errorf("got %v, %v, want %q", k, err, c.want)
 		}
@@ -93,10 +93,10 @@ func TestKeysThatNoUserAskedForMayBeDenied(t *testing.T) {
 	region := stateBucket(t, nil)
 	region.SetIntercept(func(awssim.Call) awssim.Fate { return awssim.Deny })
 	r := New(Config{UseKeys: true})
-	if k, err := r.kubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
+	if k, err := r.openKubernetes(t.Context(), exampleCluster(t)); k != nil || err != nil {
 		t.Errorf("Kubernetes: %v, %v", k, err)
 	}
-	if p, err := r.prober(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
+	if p, err := r.newEtcdProber(t.Context(), exampleCluster(t), nil); p.TLS != nil || err != nil {
 		t.Errorf("etcd: %v, %v", p.TLS, err)
 	}
 }
@@ -194,7 +194,7 @@ func TestDuringAChangeTheAPIIsReachedWhereItRuns(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := firstThatAnswers(t.Context(), oneHost(c.answers), servers); got != "https://"+c.want {
+			if got := firstReachableServer(t.Context(), oneHost(c.answers), servers); got != "https://"+c.want {
 				t.Errorf("of %v it takes %s", servers, got)
 			}
 		})

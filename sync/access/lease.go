@@ -20,10 +20,11 @@ import (
 // simulated regions, whose reads lag less than those of AWS.
 const LeaseTimeVariable = "QUORATE_LEASE_TIME"
 
-// ClockSkewVariable moves the clock that leases are measured with, so that tests can show that skew does no harm.
+// ClockSkewVariable names the environment variable that shifts [LeaseClock] by a Go duration. Tests use it to show that clock
+// skew does no harm.
 const ClockSkewVariable = "QUORATE_CLOCK_AHEAD"
 
-// LeaseTime is how long a lease lasts without renewal.
+// LeaseTime returns how long a lease lasts without renewal.
 func LeaseTime() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv(LeaseTimeVariable)); err == nil && d > 0 {
 		return d
@@ -31,13 +32,13 @@ func LeaseTime() time.Duration {
 	return lease.Time
 }
 
-// LeaseClock is the clock that leases are measured with.
+// LeaseClock returns the current time for measuring leases.
 func LeaseClock() time.Time {
 	ahead, _ := time.ParseDuration(os.Getenv(ClockSkewVariable)) // zero if unset
 	return time.Now().Add(ahead)
 }
 
-// Identity names this process in leases. The command is, for example, "quorate run".
+// Identity returns the holder identity that this process writes into leases. The command is, for example, "quorate run".
 func Identity(command string) lease.Holder {
 	host, err := os.Hostname()
 	if err != nil {
@@ -50,14 +51,16 @@ func leaseObject(notes kopsstore.Notes, cluster string) lease.Object {
 	return kopsstore.Note{Notes: notes, Key: cluster + "/lease.json"}
 }
 
-// AcquireLease takes the cluster's lease, and waits until the last holder's calls are visible. The error wraps
-// [lease.ErrHeld] if another process has it.
+// AcquireLease takes the cluster's lease, and waits until the previous holder's changes are visible in AWS. The error wraps
+// [lease.ErrHeld] if another process has the lease.
 func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, claim lease.Claim) (*lease.Lease, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {
 		return nil, fmt.Errorf("the lease of %s cannot be read: %w", cluster.Name, err)
 	}
-	claim.Of, claim.Time, claim.Now = cluster.Name, LeaseTime(), LeaseClock
+	claim.Of = cluster.Name
+	claim.Time = LeaseTime()
+	claim.Now = LeaseClock
 	held, err := lease.Take(ctx, leaseObject(notes, cluster.Name), claim)
 	if err != nil {
 		return nil, err
@@ -68,14 +71,15 @@ func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	return held, nil
 }
 
-// isRenewed reports that the holder of a lease seems to be running. It compares two clocks, so it is only for display.
+// isRenewed reports whether the holder of a lease has renewed it recently, and so seems to be running. It compares the clocks of
+// two hosts, so use it only for display.
 func isRenewed(record lease.Record) bool {
-	const leastAge = 30 * time.Second
-	maxAge := max(3*time.Duration(record.Seconds*float64(time.Second)), leastAge)
+	const gracePeriod = 30 * time.Second
+	maxAge := max(3*time.Duration(record.Seconds*float64(time.Second)), gracePeriod)
 	return !record.Free && time.Since(record.Renewed) < maxAge
 }
 
-// leaseHolder is zero if the cluster's lease is free, or has expired.
+// leaseHolder describes the holder of the cluster's lease. It returns the zero value if the lease is free or has expired.
 func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (checkup.Holder, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 // errProxyURL does not quote the URL, which may contain a password.
 var errProxyURL = errors.New("write a URL such as socks5://HOST:PORT, http://HOST:PORT or https://HOST:PORT, and percent-encode a password")
 
-// SetProxy takes one value of --proxy: URL for all clusters, or CLUSTER=URL for one. An empty URL means none.
+// SetProxy parses one value of --proxy: URL for all clusters, or CLUSTER=URL for one. An empty URL means no proxy.
 func (c *Config) SetProxy(value string) error {
 	cluster, address, found := strings.Cut(value, "=")
 	if !found || strings.Contains(cluster, ":") { // the = is part of a password
@@ -36,7 +36,7 @@ func (c *Config) SetProxy(value string) error {
 	return nil
 }
 
-// parseProxy returns nil for an empty address.
+// parseProxy parses and validates a proxy URL. It returns nil for an empty address.
 func parseProxy(address string) (*url.URL, error) {
 	if address == "" {
 		return nil, nil
@@ -57,7 +57,7 @@ func parseProxy(address string) (*url.URL, error) {
 	return u, nil
 }
 
-// findProxy returns what --proxy says for the cluster; nil for none.
+// findProxy returns the proxy that --proxy sets for the cluster, or nil if there is none.
 func (p *Provider) findProxy(cluster string) (*url.URL, error) {
 	if address, found := p.cfg.Proxies[cluster]; found {
 		return parseProxy(address)
@@ -65,7 +65,8 @@ func (p *Provider) findProxy(cluster string) (*url.URL, error) {
 	return parseProxy(p.cfg.Proxy)
 }
 
-// chooseAPIProxy follows --proxy, or else HTTPS_PROXY and NO_PROXY.
+// chooseAPIProxy returns the proxy function for the cluster's Kubernetes API. It uses --proxy if set, and otherwise HTTPS_PROXY
+// and NO_PROXY.
 func (p *Provider) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL, error), error) {
 	u, err := p.findProxy(cluster)
 	if err != nil {
@@ -78,8 +79,8 @@ func (p *Provider) chooseAPIProxy(cluster string) (func(*http.Request) (*url.URL
 	return func(r *http.Request) (*url.URL, error) { return fromEnvironment(r.URL) }, nil
 }
 
-// newInstanceDialer reaches the cluster's instances through its SOCKS5 proxy, or else directly. An HTTP proxy is only for the
-// Kubernetes API.
+// newInstanceDialer returns a dialer for the cluster's instances. It uses the cluster's SOCKS5 proxy if there is one, and
+// otherwise connects directly. An HTTP proxy is used only for the Kubernetes API.
 func (p *Provider) newInstanceDialer(cluster string) (Dialer, error) {
 	if dial := p.cfg.Environment.Dial; dial != nil {
 		return dial, nil

@@ -153,11 +153,11 @@ func TestRequestsAndPortForwardingGoThroughAnHTTPProxy(t *testing.T) {
 				t.Setenv("HTTPS_PROXY", "http://127.0.0.1:1")
 				p = newProviderWithProxies(t, Config{UseKeys: true}, cluster.Name+"="+proxy)
 			}
-			nodes, err := p.kubernetes(t.Context(), cluster)
+			nodes, err := p.openKubernetes(t.Context(), cluster)
 			if err != nil {
 				t.Fatal(err)
 			}
-			prober, err := p.prober(t.Context(), cluster, nodes)
+			prober, err := p.newEtcdProber(t.Context(), cluster, nodes)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,11 +13,12 @@ const maxAttempts = 3
 
 var errAPIUnavailable = errors.New("the API server closed the connection")
 
-// quickRetries replaces client-go's retries of an unavailable API server, which take ten seconds for each request. A
-// cluster without quorum would stall every reconcile and quorate status for over a minute.
-type quickRetries struct{ next http.RoundTripper }
+// quickRetryTransport retries dropped connections immediately, and suppresses client-go's own retries of an unavailable API
+// server. Those take ten seconds for each request, so a cluster without quorum would stall every reconcile and quorate status for
+// over a minute.
+type quickRetryTransport struct{ next http.RoundTripper }
 
-func (q quickRetries) RoundTrip(request *http.Request) (*http.Response, error) {
+func (q quickRetryTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	for attempt := 1; ; attempt++ {
 		response, err := q.next.RoundTrip(request)
 		switch {
@@ -37,7 +38,8 @@ func (q quickRetries) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 }
 
-// isIdempotent includes merge patches, such as a cordon: in a rollout, the load balancer closes connections to old API servers.
+// isIdempotent reports whether a request is safe to resend: a GET, or a merge patch such as a cordon. Merge patches need retries
+// because the load balancer closes connections to old API servers during a rollout.
 func isIdempotent(request *http.Request) bool {
 	isMergePatch := request.Method == http.MethodPatch && request.Header.Get("Content-Type") == string(types.MergePatchType)
 	return request.Method == http.MethodGet || isMergePatch && request.GetBody != nil

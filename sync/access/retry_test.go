@@ -24,7 +24,7 @@ func TestAnUnavailableAPIServerIsNotRetriedForLong(t *testing.T) {
 		var requests atomic.Int32
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { requests.Add(1); answer(w) }))
 		t.Cleanup(server.Close)
-		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetries{http.DefaultTransport}})
+		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetryTransport{http.DefaultTransport}})
 		if _, err := client.CoreV1().Nodes().List(t.Context(), metav1.ListOptions{}); err == nil || requests.Load() > maxAttempts {
 			t.Errorf("%s: %d requests, error %v", name, requests.Load(), err)
 		}
@@ -43,7 +43,7 @@ func TestOnlyAMergePatchIsRepeatedAfterALostConnection(t *testing.T) {
 			io.WriteString(w, `{"apiVersion":"v1","kind":"Node"}`)
 		}))
 		t.Cleanup(server.Close)
-		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetries{http.DefaultTransport}})
+		client := kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, Transport: quickRetryTransport{http.DefaultTransport}})
 		if _, err := client.CoreV1().Nodes().Patch(t.Context(), "node", kind, []byte(patch), metav1.PatchOptions{}); (err == nil) != repeated {
 			t.Errorf("%s: %d requests, error %v", kind, requests.Load(), err)
 		}

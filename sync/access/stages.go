@@ -32,7 +32,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Planner observes and plans with clients that cannot change anything.
+// Planner returns a planner for the cluster. All of its clients are read-only.
 func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconcile.Planner, error) {
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
@@ -54,32 +54,33 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		},
 		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
-				account, err := p.account(ctx, c.reader.STS, cluster.Name)
+				account, err := p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
 				return account.ID, err
 			},
 			Gone:   func(ctx context.Context, id string) (bool, error) { return actual.Gone(ctx, c.reader, id) },
 			Stores: c.stores, Store: p.ClusterStore,
 		},
 		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
-			return p.watcher(c, cluster).Observe(ctx, cluster.Topology, ids)
+			return p.newWatcher(c, cluster).Observe(ctx, cluster.Topology, ids)
 		},
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
 			return etcdbackup.Open(ctx, c.stores, url)
 		},
 		KeyARN:       func(ctx context.Context, alias string) (string, error) { return actual.KeyARN(ctx, c.reader, alias) },
-		Watcher:      p.watcher(c, cluster),
+		Watcher:      p.newWatcher(c, cluster),
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
-	planner.Kops, err = p.kops(ctx, cluster)
-	if furnisher, is := planner.Kops.(*bootfiles.Furnisher); is {
+	planner.Kops, err = p.newKops(ctx, cluster)
+	if furnisher, ok := planner.Kops.(*bootfiles.Furnisher); ok {
 		planner.Prefetch = furnisher.Prefetch
 		planner.RenderCache, _ = furnisher.Renderer.(reconcile.RenderCache)
 	}
 	return planner, err
 }
 
-// OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. They must not be those of a pull request.
+// OpenUpgradeAPI connects to the Kubernetes API that the cluster's manifests name. Never call it with the manifests of a pull
+// request, which could name any address.
 func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) (reconcile.UpgradeAPI, error) {
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
@@ -92,17 +93,17 @@ func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) 
 	return kube.Ports{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
 }
 
-// Applier changes the cluster for as long as the lease is held.
+// Applier returns an applier for the cluster. Its clients can make changes only while the given lease is held.
 func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Applier, error) {
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	c.prober.Guard = c.guardCluster
+	c.prober.Guard = c.guardClusterWrite
 	if api, ok := c.nodes.(*kube.Cluster); ok {
-		c.nodes = api.Guarded(c.guardCluster, c.deadline)
+		c.nodes = api.Guarded(c.guardClusterWrite, c.leaseDeadline)
 	}
-	kops, err := p.kops(ctx, cluster)
+	kops, err := p.newKops(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -110,19 +111,19 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	if furnisher, ok := kops.(keyMaker); ok {
 		keys = furnisher.Keys(cluster)
 	}
-	writer, err := p.writer(ctx, c.clients, cluster, commit)
+	writer, err := p.newWriteClients(ctx, c.clients, cluster, commit)
 	if err != nil {
 		return nil, err
 	}
 	c.lease.Store(held)
 	return apply.New(apply.Config{
-		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
+		Clients: writer, Cluster: cluster.Name, Commit: commit, Etcd: p.etcdClient(c), Nodes: c.nodes, Records: rolloutRecords{p, cluster}, Keys: keys, Now: p.cfg.Environment.Now,
 		FinishRestore: p.restoreFinisher(c),
 		CheckPause:    func(ctx context.Context) error { return p.checkPause(ctx, cluster) },
 	}), nil
 }
 
-// keyMaker is kops for instances that boot from the state store; [bootfiles.Furnisher] is one.
+// A keyMaker creates the keys that instances read from the state store when they boot. [bootfiles.Furnisher] implements it.
 type keyMaker interface {
 	Keys(desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
 }
@@ -130,13 +131,14 @@ type keyMaker interface {
 // rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
 const rolloutDocument = "rollout.json"
 
-// records is [monitor.Records]. Only the holder of the lease writes the document, so it is cached until the next write.
-type records struct {
+// rolloutRecords implements [monitor.Records] with rolloutDocument. Only the lease holder writes the document, so it is cached
+// until the next write.
+type rolloutRecords struct {
 	provider *Provider
 	cluster  desired.Cluster
 }
 
-func (r records) Load(ctx context.Context) (record validation.Record, err error) {
+func (r rolloutRecords) Load(ctx context.Context) (record validation.Record, err error) {
 	store, err := r.provider.ClusterStore(ctx, r.cluster)
 	if err == nil {
 		record, _, err = state.Get[validation.Record](awsapi.WithConfiguration(ctx), store, rolloutDocument)
@@ -144,7 +146,7 @@ func (r records) Load(ctx context.Context) (record validation.Record, err error)
 	return record, err
 }
 
-func (r records) Save(ctx context.Context, record validation.Record) error {
+func (r rolloutRecords) Save(ctx context.Context, record validation.Record) error {
 	store, err := r.provider.ClusterStore(ctx, r.cluster)
 	if err != nil {
 		return err
@@ -155,7 +157,7 @@ func (r records) Save(ctx context.Context, record validation.Record) error {
 	})
 }
 
-// checkPause is [scope.Config.CheckPause].
+// checkPause returns a [condition.WaitError] if the cluster is paused, or if its pause state cannot be read.
 func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) error {
 	var pause *state.Pause
 	store, err := p.ClusterStore(ctx, cluster)
@@ -171,30 +173,35 @@ func (p *Provider) checkPause(ctx context.Context, cluster desired.Cluster) erro
 	return nil
 }
 
-// connection is a cluster's AWS account, Kubernetes API and etcd.
+// A connection holds the clients for a cluster's AWS account, Kubernetes API and etcd.
 type connection struct {
 	*clients
 	nodes  apply.Nodes // nil without access to Kubernetes
 	prober etcdclient.Prober
 }
 
+// connect opens the clients for a cluster's AWS account, Kubernetes API and etcd.
 func (p *Provider) connect(ctx context.Context, cluster desired.Cluster) (c connection, err error) {
-	if c.clients, err = p.clients(ctx, cluster); err != nil {
+	if c.clients, err = p.clusterClients(ctx, cluster); err != nil {
 		return c, err
 	}
 	var api *kube.Cluster
 	if replaced := p.cfg.Environment.Kubernetes; replaced != nil {
 		c.nodes = replaced()
-	} else if api, err = p.kubernetes(ctx, cluster); err != nil {
-		return c, err
-	} else if api != nil {
-		c.nodes = api
+	} else {
+		api, err = p.openKubernetes(ctx, cluster)
+		if err != nil {
+			return c, err
+		}
+		if api != nil { // a nil pointer would make the interface non-nil
+			c.nodes = api
+		}
 	}
-	c.prober, err = p.prober(ctx, cluster, api)
+	c.prober, err = p.newEtcdProber(ctx, cluster, api)
 	return c, err
 }
 
-func (p *Provider) etcd(c connection) apply.Etcd {
+func (p *Provider) etcdClient(c connection) apply.Etcd {
 	if replaced := p.cfg.Environment.Etcd; replaced != nil {
 		return replaced
 	}
@@ -205,24 +212,24 @@ func (p *Provider) restoreFinisher(c connection) apply.RestoreFinisher {
 	type finisher interface {
 		FinishRestore(context.Context, etcdclient.Cluster, keysample.Sample) (etcdclient.Restored, error)
 	}
-	if replaced, is := p.cfg.Environment.Etcd.(finisher); is {
+	if replaced, ok := p.cfg.Environment.Etcd.(finisher); ok {
 		return replaced.FinishRestore
 	}
 	return c.prober.FinishRestore
 }
 
-// watcher observes the control plane, and can change nothing.
-func (p *Provider) watcher(c connection, cluster desired.Cluster) apply.Watcher {
-	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcd(c), Nodes: c.nodes, Records: records{p, cluster}, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
+// newWatcher returns a read-only observer of the control plane.
+func (p *Provider) newWatcher(c connection, cluster desired.Cluster) apply.Watcher {
+	return apply.NewWatcher(apply.WatchConfig{Clients: c.reader, Cluster: cluster.Name, Etcd: p.etcdClient(c), Nodes: c.nodes, Records: rolloutRecords{p, cluster}, Rolling: cluster.Rolling, Now: p.cfg.Environment.Now})
 }
 
-// Sources are what check and status read. None of them can change anything.
+// Sources returns the read-only data sources for quorate check and quorate status.
 func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checkup.Sources, error) {
 	planner, err := p.Planner(ctx, cluster)
 	if err != nil {
 		return checkup.Sources{}, err
 	}
-	// Whether a plan could succeed says nothing about health.
+	// Skip the preflight checks. They predict whether a plan would succeed, which says nothing about health.
 	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
 	planner.Backups = nil
 	c, err := p.connect(ctx, cluster)
@@ -230,7 +237,7 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 		return checkup.Sources{}, err
 	}
 	s := checkup.Sources{
-		Plan: planner.Inspect, Advise: p.watcher(c, cluster).Advise, Holder: p.leaseHolder, Service: p.findService, InspectStatus: planner.InspectStatus,
+		Plan: planner.Inspect, Advise: p.newWatcher(c, cluster).Advise, Holder: p.leaseHolder, Service: p.findService, InspectStatus: planner.InspectStatus,
 		Backups: p.loadBackups, Now: p.cfg.Environment.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
 			return vitals.Groups(ctx, c.reader.AutoScaling, name)
@@ -251,7 +258,7 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 	return s, nil
 }
 
-// Status observes a cluster. If that fails, the status says why.
+// Status observes a cluster and returns its status. If observing fails, the status contains the reason.
 func (p *Provider) Status(ctx context.Context, cluster desired.Cluster) status.Status {
 	var s status.Status
 	sources, err := p.Sources(ctx, cluster)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ClusterStore opens the documents of a cluster. It needs only the cluster's Name, Region and ConfigBase.
+// ClusterStore opens the documents that Quorate stores for a cluster. It needs only the cluster's Name, Region and ConfigBase.
 func (p *Provider) ClusterStore(ctx context.Context, cluster desired.Cluster) (*state.Store, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {
@@ -23,7 +23,8 @@ func (p *Provider) ClusterStore(ctx context.Context, cluster desired.Cluster) (*
 	return state.New(notes, cluster.Name+"/"), nil
 }
 
-// ClusterExists reports whether the state store has any object of the cluster, from Quorate or from kops. It only lists.
+// ClusterExists reports whether the state store has any object of the cluster, from Quorate or from kops. It lists objects and
+// reads none.
 func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (bool, error) {
 	notes, err := p.Notes(ctx, cluster)
 	if err != nil {
@@ -41,9 +42,10 @@ func (p *Provider) ClusterExists(ctx context.Context, cluster desired.Cluster) (
 	return len(objects) > 0, err
 }
 
-// CallerARN identifies the user's own credentials, before any role is assumed: all sessions of that role have one name.
+// CallerARN returns the ARN of the user's own credentials, before any role is assumed. The assumed role would not identify the
+// user, because all of its sessions have the same name.
 func (p *Provider) CallerARN(ctx context.Context, region string) (string, error) {
-	o := p.options("", region)
+	o := p.awsOptions("", region)
 	o.RoleARN = ""
 	o.MaxAttempts = 2
 	clients, err := awsapi.Load(ctx, o)
@@ -60,26 +62,26 @@ func (p *Provider) CallerARN(ctx context.Context, region string) (string, error)
 // probeTimeout bounds the two requests of one probe, with their retries.
 const probeTimeout = 15 * time.Second
 
-// Probe tests that EC2 and the state store can be read, with two requests for all clusters that share a role, a region
-// and a state store. The result is by cluster name; nil means that both can.
+// Probe checks that EC2 and the state store can be read. It makes two requests for each group of clusters that share a role, a
+// region and a state store. It returns an error, or nil on success, for each cluster name.
 func (p *Provider) Probe(ctx context.Context, clusters []desired.Cluster) map[string]error {
 	results := map[string]error{}
 	probed := map[[4]string]error{}
 	for _, c := range clusters {
-		o := p.options(c.Name, c.Region)
+		o := p.awsOptions(c.Name, c.Region)
 		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.Beside(c.ConfigBase)}
 		if _, done := probed[key]; !done {
-			probed[key] = p.probe(ctx, c)
+			probed[key] = p.probeCluster(ctx, c)
 		}
 		results[c.Name] = probed[key]
 	}
 	return results
 }
 
-func (p *Provider) probe(ctx context.Context, cluster desired.Cluster) error {
+func (p *Provider) probeCluster(ctx context.Context, cluster desired.Cluster) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	c, err := p.clients(ctx, cluster)
+	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// ExpandTemplates expands templates with the kops that this installation allows, until ctx ends. Results are cached in the
-// user's cache directory.
+// ExpandTemplates returns a function that expands templates with a kops binary from the allowed sources. The function works until
+// ctx ends. Results are cached in the user's cache directory.
 func ExpandTemplates(ctx context.Context) templates.ExpandFunc {
 	return func(in templates.Input) ([]byte, []kopsspec.Problem, error) { return expander().Expand(ctx, in) }
 }
@@ -23,14 +23,16 @@ var expander = sync.OnceValue(func() *templates.Expander {
 	return &templates.Expander{Find: FindKops, Cache: newUserCache("templates")}
 })
 
-// KopsSchema asks kops about the fields of manifests, until ctx ends. Answers are cached in the user's cache directory.
+// KopsSchema returns a function that asks kops which manifest fields it knows. The function works until ctx ends. Results are
+// cached in the user's cache directory.
 func KopsSchema(ctx context.Context) desired.SchemaFunc {
 	return func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
-		return prober().Schema(ctx, version, documents)
+		return schemaProber().Schema(ctx, version, documents)
 	}
 }
 
-// KopsSchema is [KopsSchema], or that of the environment if it replaces kops; that may be nil.
+// KopsSchema is like the package-level [KopsSchema]. If the [Environment] replaces kops, it returns Environment.Schema, which may
+// be nil.
 func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
 	if e := p.cfg.Environment; e.Renderer != nil || e.Kops != nil {
 		return e.Schema
@@ -38,11 +40,12 @@ func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
 	return KopsSchema(ctx)
 }
 
-var prober = sync.OnceValue(func() *kopsfields.Prober {
+var schemaProber = sync.OnceValue(func() *kopsfields.Prober {
 	return &kopsfields.Prober{Find: FindKops, Cache: newUserCache("fields")}
 })
 
-// newUserCache is in memory only if the user has no home directory.
+// newUserCache returns a cache in the named folder of the user's cache directory. Without such a directory, the cache is in
+// memory.
 func newUserCache(name string) *durable.Cache {
 	dir, err := os.UserCacheDir()
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package approval answers: which changes have users approved or asked for in pull requests?
+// Package approval stores the approvals and rolling updates that users give or request in pull requests.
 //
-// A [Store] holds approvals and requested rolling updates. They say when a cluster changes; what it is stays in Git.
-// The packages below decide whether the approvals are enough. Pauses are per cluster, in sync/state.
+// Start with [Store]. Its records only affect when a cluster changes; the desired state stays in Git. The subpackages rules and
+// promotion decide whether the approvals are sufficient. Pauses are stored per cluster, in sync/state.
 package approval
 
 import (
@@ -18,39 +18,43 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxApprovals are kept, the newest; they take about 1 MB.
+// maxApprovals is how many approvals are kept, about 1 MB in total. The oldest are dropped first.
 const maxApprovals = 2500
 
-// An Approval is a reviewer's consent to what a pull request makes of one cluster. It is bound to the manifests by
-// their digest, so that it counts for the same manifests after any kind of merge, and for nothing else.
+// An Approval records that a reviewer approved a pull request's change to one cluster. It is bound to the digest of the
+// manifests, so it stays valid after any kind of merge and never applies to other manifests.
 type Approval struct {
 	Cluster     string `json:"cluster"`
 	Manifest    string `json:"manifestDigest"` // desired.Cluster.Digest
 	PullRequest int    `json:"pullRequest"`
 	Head        string `json:"head"` // commit that was reviewed
-	// Plan is the digest of the plan that the reviewer saw; empty if they may have seen only files.
+	// Plan is the digest of the plan that the reviewer saw. It is empty if they may have seen only the files.
 	Plan   string    `json:"planDigest,omitempty"`
 	Author string    `json:"author"`
 	By     string    `json:"approver"`
 	At     time.Time `json:"time"`
-	// Comment is the ID of the comment that gave it; zero for a review in the Git host's own way.
+	// Comment is the ID of the "/quorate approve" comment. It is zero for a native review on the Git host.
 	Comment int64 `json:"comment,omitempty"`
-	// CoversUnapplied says that the reviewer was shown the plan, and that Head has exactly these manifests. The approval then also
+	// CoversUnapplied is true if the reviewer was shown the plan and Head has exactly these manifests. The approval then also
 	// covers the commits of the base branch that are not applied yet.
 	CoversUnapplied bool `json:"coversUnapplied,omitempty"`
 }
 
+// document is the stored form of a [Store].
 type document struct {
 	Approvals []Approval `json:"approvals"`
-	// Rollouts is by cluster and instance group: instances launched before that time are replaced.
+	// Rollouts holds the requested rolling updates, by cluster and instance group. Instances launched before the time are
+	// replaced.
 	Rollouts map[string]map[string]time.Time `json:"rollouts"`
 	// UpgradeSteps and Upgrades are oldest first.
 	UpgradeSteps []reviewedSteps      `json:"upgradeSteps,omitempty"`
 	Upgrades     []UpgradePullRequest `json:"upgradePullRequests,omitempty"`
 }
 
-// A Store holds the approvals of one repository. A change is in the state store when its method returns nil; after an
-// error it is in effect, and calling the method again retries the upload. It is safe for concurrent use.
+// A Store holds the approvals of one repository. It is safe for concurrent use.
+//
+// When a method returns nil, its change has been written to the state store. After an error the change is in effect in memory
+// only, and calling the method again retries the upload.
 type Store struct {
 	doc *state.Document
 
@@ -58,7 +62,7 @@ type Store struct {
 	data document
 }
 
-// Open fails if the document is damaged.
+// Open loads a Store from doc. It returns an error if the document is corrupt.
 func Open(doc *state.Document) (*Store, error) {
 	s := &Store{doc: doc, data: document{Rollouts: map[string]map[string]time.Time{}}}
 	if err := doc.Load(&s.data); err != nil {
@@ -67,36 +71,43 @@ func Open(doc *state.Document) (*Store, error) {
 	return s, nil
 }
 
-// ForManifest lists the approvals of a cluster's manifests, by digest. The approvers could write when they gave them;
-// the caller checks whether they still can.
+// ForManifest lists the approvals of the cluster's manifests with the given digest. The approvers had write access when they
+// approved. The caller must check that they still have it.
 func (s *Store) ForManifest(cluster, digest string) []Approval {
-	return s.list(func(a Approval) bool { return a.Cluster == cluster && a.Manifest == digest })
+	return s.filterApprovals(func(a Approval) bool { return a.Cluster == cluster && a.Manifest == digest })
 }
 
 // ForPullRequest lists the approvals that were given on a pull request.
 func (s *Store) ForPullRequest(number int) []Approval {
-	return s.list(func(a Approval) bool { return a.PullRequest == number })
+	return s.filterApprovals(func(a Approval) bool { return a.PullRequest == number })
 }
 
-func (s *Store) list(match func(Approval) bool) []Approval {
+func (s *Store) filterApprovals(match func(Approval) bool) []Approval {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.data.Approvals), func(a Approval) bool { return !match(a) })
 }
 
-// Add replaces the same reviewer's earlier approval of the same manifests, unless that one covers more on the same pull request.
+// Add stores an approval. It replaces the same reviewer's earlier approval of the same manifests. The exception is an earlier
+// approval of the same pull request and head that has CoversUnapplied while the new one does not: that one is kept.
 func (s *Store) Add(a Approval) error {
-	a.At = a.At.UTC().Round(0) // as it is read back
-	return s.update(func(d *document) {
-		same := func(b Approval) bool {
-			return b.Cluster == a.Cluster && b.Manifest == a.Manifest && strings.EqualFold(b.By, a.By)
+	a.At = a.At.UTC().Round(0) // the form that the time has after it is saved and loaded
+	sameReviewerAndManifests := func(old Approval) bool {
+		return old.Cluster == a.Cluster && old.Manifest == a.Manifest && strings.EqualFold(old.By, a.By)
+	}
+	makesRedundant := func(old Approval) bool {
+		if old == a {
+			return true
 		}
-		if slices.ContainsFunc(d.Approvals, func(b Approval) bool {
-			return b == a || same(b) && b.PullRequest == a.PullRequest && b.Head == a.Head && b.CoversUnapplied && !a.CoversUnapplied
-		}) {
+		sameHead := old.PullRequest == a.PullRequest && old.Head == a.Head
+		coversMore := old.CoversUnapplied && !a.CoversUnapplied
+		return sameReviewerAndManifests(old) && sameHead && coversMore
+	}
+	return s.update(func(d *document) {
+		if slices.ContainsFunc(d.Approvals, makesRedundant) {
 			return
 		}
-		d.Approvals = append(slices.DeleteFunc(d.Approvals, same), a)
+		d.Approvals = append(slices.DeleteFunc(d.Approvals, sameReviewerAndManifests), a)
 		d.Approvals = d.Approvals[max(0, len(d.Approvals)-maxApprovals):]
 	})
 }
@@ -108,7 +119,7 @@ func (s *Store) Remove(withdrawn Approval) error {
 	})
 }
 
-// RequestRollout has the instances of a group replaced that were launched before the given time.
+// RequestRollout requests a rolling update of an instance group. Instances launched before the given time will be replaced.
 func (s *Store) RequestRollout(cluster, group string, before time.Time) error {
 	return s.update(func(d *document) {
 		if d.Rollouts[cluster] == nil {
@@ -120,7 +131,7 @@ func (s *Store) RequestRollout(cluster, group string, before time.Time) error {
 	})
 }
 
-// WithRollouts returns the cluster with the rolling updates that were requested for it, and the upgrade steps that were reviewed.
+// WithRollouts returns a copy of c that includes its requested rolling updates and its reviewed upgrade steps.
 func (s *Store) WithRollouts(c desired.Cluster) desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,13 +154,14 @@ func (s *Store) WithRollouts(c desired.Cluster) desired.Cluster {
 // FindGroup finds an instance group by its name in the manifest.
 func FindGroup(c desired.Cluster, name string) (topology.Ref, bool) {
 	for group := range c.Rolling {
-		if short, ours := strings.CutSuffix(group.Name, "."+c.Name); ours && (short == name || short == name+".masters") {
+		if shortName, inCluster := strings.CutSuffix(group.Name, "."+c.Name); inCluster && (shortName == name || shortName == name+".masters") {
 			return group, true
 		}
 	}
 	return topology.Ref{}, false
 }
 
+// update applies change to the document and uploads the result to the state store.
 func (s *Store) update(change func(*document)) error {
 	s.mu.Lock()
 	change(&s.data)

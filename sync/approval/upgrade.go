@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// maxUpgrades bounds each of the two lists of this file. The newest entries are kept.
+// maxUpgrades limits the length of document.UpgradeSteps and of document.Upgrades. The oldest entries are dropped first.
 const maxUpgrades = 200
 
-// reviewedSteps are the upgrade steps that the plan of a pull request showed for the manifests with a digest.
+// reviewedSteps are the upgrade steps that a pull request's plan showed. Manifest is the digest of the planned manifests.
 type reviewedSteps struct {
 	Manifest string         `json:"manifestDigest"`
 	Steps    map[int]string `json:"steps"`
 }
 
-// SaveUpgradeSteps records the versions that reviewers saw, so that the same ones are applied if the channel changes before the merge.
+// SaveUpgradeSteps records the Kubernetes versions that reviewers saw for the manifests with the given digest. The same versions
+// are then applied even if the kops channel changes before the merge.
 func (s *Store) SaveUpgradeSteps(digest string, steps map[int]string) error {
 	if len(steps) == 0 {
 		return nil
@@ -25,15 +26,15 @@ func (s *Store) SaveUpgradeSteps(digest string, steps map[int]string) error {
 	})
 }
 
-// An UpgradePullRequest is one that the service opened, as the service last pushed it.
+// An UpgradePullRequest describes an upgrade pull request that the service opened, as of the service's last push to it.
 type UpgradePullRequest struct {
 	Number int    `json:"number"`
 	Head   string `json:"head"`
-	// Manifests are the digests of the clusters that it changes.
+	// Manifests are the manifest digests of the clusters that the pull request changes.
 	Manifests []string `json:"manifestDigests"`
 }
 
-// SaveUpgradePullRequest replaces the record with the same number.
+// SaveUpgradePullRequest stores pr, replacing any record with the same number.
 func (s *Store) SaveUpgradePullRequest(pr UpgradePullRequest) error {
 	return s.update(func(d *document) {
 		d.Upgrades = slices.DeleteFunc(d.Upgrades, func(other UpgradePullRequest) bool { return other.Number == pr.Number })
@@ -41,7 +42,7 @@ func (s *Store) SaveUpgradePullRequest(pr UpgradePullRequest) error {
 	})
 }
 
-// UpgradePullRequest returns the record of a pull request; its number is zero if the service did not open it.
+// UpgradePullRequest returns the record of a pull request, or the zero value if the service did not open it.
 func (s *Store) UpgradePullRequest(number int) UpgradePullRequest {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -53,7 +54,8 @@ func (s *Store) UpgradePullRequest(number int) UpgradePullRequest {
 	return UpgradePullRequest{}
 }
 
-// IsEditedUpgrade reports that the service opened a pull request, and that a user has changed what it does to a cluster's manifests.
+// IsEditedUpgrade reports whether the service opened the pull request and a user has since changed a cluster's manifests in it.
+// head is the pull request's current head, and digest is the cluster's manifest digest.
 func (s *Store) IsEditedUpgrade(number int, head, digest string) bool {
 	pr := s.UpgradePullRequest(number)
 	return pr.Number != 0 && pr.Head != head && !slices.Contains(pr.Manifests, digest)

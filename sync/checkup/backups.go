@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/backups"
 )
 
-// etcd-manager takes a backup every 15 minutes unless the manifest says otherwise.
+// The ages at which the newest backup is a warning and a failure. By default, etcd-manager takes one every 15 minutes.
 const (
-	backupLate = backups.MaxAge
-	backupLost = 24 * time.Hour
+	backupWarningAge = backups.MaxAge
+	backupFailureAge = 24 * time.Hour
 )
 
-// checkBackups asks how much would be lost: the age of the newest copy of each etcd cluster, be it a backup of
-// etcd-manager or a snapshot of a volume.
+// checkBackups checks the age of the newest copy of each etcd cluster, and the result of its latest verification. A copy is an
+// etcd-manager backup or a volume snapshot.
 func checkBackups(f Facts) []Finding {
 	var found []Finding
 	for _, c := range f.Copies {
-		found = append(found, backup(c, f.At))
+		found = append(found, checkBackupAge(c, f.At))
 		if c.Status != nil {
 			found = append(found, checkVerification(*c.Status, f.At))
 		}
@@ -27,43 +27,47 @@ func checkBackups(f Facts) []Finding {
 	return found
 }
 
-func backup(c Copies, now time.Time) Finding {
+// checkBackupAge returns the finding for the age of the newest backup or snapshot of one etcd cluster.
+func checkBackupAge(c Copies, now time.Time) Finding {
 	newest := c.Backup.Value
-	what := "backup in " + c.Store
+	source := "backup in " + c.Store
 	if c.Snapshot.Value.After(newest) {
 		newest = c.Snapshot.Value
-		what = "snapshot of a volume"
+		source = "snapshot of a volume"
 	}
 	age := now.Sub(newest)
-	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), what)
+	text := fmt.Sprintf("the newest copy is %s old: a %s", printable.Age(age), source)
 	action := "see the log of etcd-manager on the leader's instance: it writes backups"
-	var open string
+	var unknownReason string
 	for _, fact := range []Fact[time.Time]{c.Backup, c.Snapshot} {
 		if !fact.Known() {
-			open = fact.Unknown
+			unknownReason = fact.Unknown
 		}
 	}
 	switch {
-	case !newest.IsZero() && age < backupLate:
+	case !newest.IsZero() && age < backupWarningAge:
 		return Finding{Severity: OK, Subject: c.Etcd, Message: text}
-	case open != "": // something newer may be in a place that could not be read
-		return unknown(c.Etcd, "how old the newest copy is: "+open, "let quorate list "+c.Store+", or leave the check out (--without backups)")
+	case unknownReason != "": // the source that could not be read may have a newer copy
+		return unknownFinding(c.Etcd, "how old the newest copy is: "+unknownReason, "let quorate list "+c.Store+", or leave the check out (--without backups)")
 	case newest.IsZero():
-		return failure(c.Etcd, "there is no backup in "+c.Store+", and no snapshot of a volume", action)
-	case age >= backupLost:
-		return failure(c.Etcd, text, action)
+		return failureFinding(c.Etcd, "there is no backup in "+c.Store+", and no snapshot of a volume", action)
+	case age >= backupFailureAge:
+		return failureFinding(c.Etcd, text, action)
 	}
-	return warning(c.Etcd, text, action)
+	return warningFinding(c.Etcd, text, action)
 }
 
+// checkVerification returns the finding for the latest verification of an etcd cluster's backups.
 func checkVerification(s backups.Status, now time.Time) Finding {
-	switch v, problem := s.Latest(), s.VerificationProblem(); {
+	v := s.Latest()
+	problem := s.VerificationProblem()
+	switch {
 	case v.Outcome == backups.Corrupt:
-		return failure(s.Etcd, problem.Cause(), "").of(problem)
+		return failureFinding(s.Etcd, problem.Cause(), "").withCondition(problem)
 	case v.Outcome == backups.Failed:
-		return warning(s.Etcd, problem.Cause(), "").of(problem)
+		return warningFinding(s.Etcd, problem.Cause(), "").withCondition(problem)
 	case v.Data == nil:
-		return warning(s.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
+		return warningFinding(s.Etcd, "no backup has been verified yet", "wait for the service, or run quorate backups --verify")
 	default:
 		return Finding{Severity: OK, Subject: s.Etcd, Message: fmt.Sprintf("backup %s was verified %s ago: %s at revision %d",
 			v.Backup, printable.Age(now.Sub(v.Time)), printable.Count(int(v.Data.Keys), "key"), v.Data.Revision)}

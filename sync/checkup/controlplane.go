@@ -9,11 +9,11 @@ import (
 // followRepair is the remedy for a control-plane node that Quorate may be replacing already.
 const followRepair = "if Sync above shows no replacement, follow docs/how-to/on-call.md#a-control-plane-node-is-down"
 
-// controlPlane asks what AWS misses of the control plane: instances in service, volumes attached where they should
-// be, targets healthy. How the etcd members on them are is etcd's.
-func controlPlane(f Facts) []Finding {
+// checkControlPlane checks the control-plane nodes in AWS: their instances are in service, their volumes are attached, and
+// their load balancer targets are healthy. checkEtcd checks the etcd members on them.
+func checkControlPlane(f Facts) []Finding {
 	if !f.Control.Known() {
-		return []Finding{unknown("", "how the control plane is: "+f.Control.Unknown, "")}
+		return []Finding{unknownFinding("", "how the control plane is: "+f.Control.Unknown, "")}
 	}
 	var found []Finding
 	nodes := f.Control.Value.Status.Nodes
@@ -23,11 +23,11 @@ func controlPlane(f Facts) []Finding {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
 		}
 		for _, missing := range n.Missing {
-			found = append(found, failure(n.Group.Name, missing.String()+age, followRepair).of(missing))
+			found = append(found, failureFinding(n.Group.Name, missing.String()+age, followRepair).withCondition(missing))
 		}
 	}
 	if len(found) == 0 && len(nodes) > 0 {
-		return ok(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(len(nodes), "control-plane node")))
+		return okFindings(fmt.Sprintf("%s in service, each with its volumes attached and healthy at its load balancers", printable.Count(len(nodes), "control-plane node")))
 	}
 	return found
 }

@@ -1,8 +1,7 @@
-// Package checkup inspects a cluster for quorate status and quorate check. The status is built as in a reconcile; see
-// [Sources.Status].
+// Package checkup inspects a cluster for quorate status and quorate check. It builds the status in the same way as a
+// reconcile; see [Sources.Status].
 //
-// [Sources.Gather] collects [Facts] from AWS, etcd, Kubernetes, the state store and the API servers, in parallel, and
-// changes nothing. [Judge] is a pure function from facts to [Finding]s: what `kops validate cluster` checks, and more.
-// What could not be learned is a finding too: unknown is never ok. Start with the table in judge.go; each check has a
-// file.
+// [Sources.Gather] collects [Facts] from AWS, etcd, Kubernetes, the state store and the API servers, in parallel, and changes
+// nothing. A pure function then turns the facts into [Finding]s, which cover what `kops validate cluster` checks, and more. A
+// fact that could not be gathered is a finding too: unknown never counts as OK. Start with the table of checks in judge.go.
 package checkup

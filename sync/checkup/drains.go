@@ -16,19 +16,21 @@ import (
 
 const drainsCheck = "drains"
 
-// A Drain is a node that is to be drained. Without a node it says why those nodes are unknown.
+// A Drain is a node that is being drained or was set aside. If the nodes could not be listed, there is one Drain with only
+// Unseen set.
 type Drain struct {
 	Node  kube.Node
 	Group topology.Ref
-	// Obstacles are what blocks its pods, and Owners whose pods they are, as KIND/NAME.
+	// Obstacles are what blocks the eviction of the node's pods.
 	Obstacles []kube.Obstacle
-	Owners    []string
-	// Unseen says why it is unknown what blocks it.
+	// Owners are the owners of the first obstacle's pods, as KIND/NAME.
+	Owners []string
+	// Unseen is the error that kept the nodes or the obstacles from being read.
 	Unseen string
 }
 
-// drains is nil without access to Kubernetes.
-func (s Sources) drains(ctx context.Context, planned reconcile.Planned) []Drain {
+// gatherDrains returns the drains in progress, sorted by node name. It returns nil without access to Kubernetes.
+func (s Sources) gatherDrains(ctx context.Context, planned reconcile.Planned) []Drain {
 	if s.Kubernetes == nil || len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 {
 		return nil
 	}
@@ -43,16 +45,18 @@ func (s Sources) drains(ctx context.Context, planned reconcile.Planned) []Drain 
 			continue
 		}
 		group := cmp.Or(m.Group, m.Detached)
-		all = append(all, drainOf(ctx, s.Kubernetes, node, group, planned.Cluster.Rolling[group]))
+		all = append(all, inspectDrain(ctx, s.Kubernetes, node, group, planned.Cluster.Rolling[group]))
 	}
 	slices.SortFunc(all, func(a, b Drain) int { return cmp.Compare(a.Node.Name, b.Node.Name) })
 	return all
 }
 
-func drainOf(ctx context.Context, kubernetes KubernetesAPI, node kube.Node, group topology.Ref, pace topology.RollingUpdate) Drain {
+// inspectDrain finds what blocks the drain of a node, without evicting any pod.
+func inspectDrain(ctx context.Context, kubernetes KubernetesAPI, node kube.Node, group topology.Ref, settings topology.RollingUpdate) Drain {
 	d := Drain{Node: node, Group: group}
-	found, err := kubernetes.Rehearse(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: pace}})
-	if d.Obstacles = slices.Concat(found...); len(d.Obstacles) > 0 {
+	found, err := kubernetes.Rehearse(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
+	d.Obstacles = slices.Concat(found...)
+	if len(d.Obstacles) > 0 {
 		d.Owners, err = kubernetes.Owners(ctx, d.Obstacles[0].Pods)
 	}
 	if err != nil {
@@ -61,14 +65,14 @@ func drainOf(ctx context.Context, kubernetes KubernetesAPI, node kube.Node, grou
 	return d
 }
 
-// listDrainWaits are nodes whose pods do not go, or have not gone yet.
+// listDrainWaits returns a condition for each drain that is blocked or not finished yet.
 func (f Facts) listDrainWaits() []condition.Condition {
 	var all []condition.Condition
 	for _, d := range f.Drains {
 		if d.Node.Name == "" && !slices.ContainsFunc(f.Control.Value.Status.Nodes, controlplane.Node.Ready) {
 			continue // Kubernetes cannot answer, and the control plane is reported already
 		}
-		c := d.why().Begun(d.Node.Draining)
+		c := d.waitReason().Begun(d.Node.Draining)
 		if d.Node.SetAside && len(d.Obstacles) > 0 {
 			c = c.Suffix("; the other nodes come first")
 		}
@@ -80,37 +84,39 @@ func (f Facts) listDrainWaits() []condition.Condition {
 	return all
 }
 
-func (d Drain) why() condition.Condition {
+// waitReason returns the condition that says what the drain is waiting for, and who can unblock it.
+func (d Drain) waitReason() condition.Condition {
 	switch {
 	case d.Node.Name == "":
-		return condition.Of(condition.DrainsUnseen, "why", d.Unseen)
+		return condition.Of(condition.DrainNotObserved, "drain", "the drains", "why", d.Unseen)
 	case d.Unseen != "":
-		return condition.Of(condition.DrainUnseen, "node", d.Node.Name, "why", d.Unseen)
+		return condition.Of(condition.DrainNotObserved, "drain", "the drain of node "+d.Node.Name, "why", d.Unseen)
 	case len(d.Obstacles) == 0 && d.Node.SetAside:
-		return condition.Of(condition.DrainPostponed, "node", d.Node.Name)
+		return condition.Of(condition.DrainPostponed, "what", "node "+d.Node.Name, "why", "pods could not be evicted")
 	case len(d.Obstacles) == 0:
 		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
 	}
-	o := d.Obstacles[0]
-	how := "let its owner run more pods, or allow one to be unavailable"
-	if o.Budget == "" {
-		how = "let its owner move or delete the pod"
+	obstacle := d.Obstacles[0]
+	remedy := "let its owner run more pods, or allow one to be unavailable"
+	if obstacle.Budget == "" {
+		remedy = "let its owner move or delete the pod"
 	}
-	if !o.Never {
-		how += "; it goes on by itself when they are healthy"
+	if !obstacle.Never {
+		remedy += "; it goes on by itself when they are healthy"
 	}
-	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", o, "how", how)
+	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
 	return blocked.By(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
 }
 
-// checkDrains only warns: a drain is no fault of the cluster, and the check of Kubernetes reports an API that does not answer.
+// checkDrains returns a warning for each drain. It never fails: a drain is not a fault, and checkKubernetes reports an API
+// that does not answer.
 func checkDrains(f Facts) []Finding {
 	var found []Finding
 	for _, d := range f.Drains {
-		found = append(found, warning(d.Node.Name, d.why().Cause(), "").of(d.why()))
+		found = append(found, warningFinding(d.Node.Name, d.waitReason().Cause(), "").withCondition(d.waitReason()))
 	}
 	if len(found) == 0 {
-		return ok("no node is known to be draining")
+		return okFindings("no node is known to be draining")
 	}
 	return found
 }

@@ -15,61 +15,64 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// etcd asks every cluster of members: do all of them vote, agree on a leader, and keep up; and is there room.
-func etcd(f Facts) []Finding {
+// checkEtcd checks each etcd cluster: all members are healthy voters, they agree on a leader, and the database is below its
+// quota.
+func checkEtcd(f Facts) []Finding {
 	if !f.Control.Known() {
-		return []Finding{unknown("", "how the members are: "+f.Control.Unknown, "")}
+		return []Finding{unknownFinding("", "how the members are: "+f.Control.Unknown, "")}
 	}
 	var found []Finding
 	if f.Restoring.Code != "" {
-		found = append(found, failure("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").of(f.Restoring))
+		found = append(found, failureFinding("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").withCondition(f.Restoring))
 	}
 	for _, r := range f.Control.Value.Status.Etcd {
-		ill := members(r)
-		found = append(found, ill...)
-		if len(ill) == 0 {
-			found = append(found, steady(r)...)
+		memberFindings := checkMembers(r)
+		found = append(found, memberFindings...)
+		if len(memberFindings) == 0 {
+			found = append(found, checkFaultTolerance(r)...)
 		}
-		found = append(found, room(r)...)
+		found = append(found, checkDatabaseSize(r)...)
 	}
 	return found
 }
 
-// members are findings about each, unless all are healthy voters and one sentence says so.
-func members(r etcdclient.Report) []Finding {
-	var found, well []Finding
+// checkMembers returns a finding for each member of an etcd cluster. It returns nil if all are healthy voters and have a
+// leader.
+func checkMembers(r etcdclient.Report) []Finding {
+	var found, healthy []Finding
 	hasLostMember := slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Unhealthy })
 	for _, m := range r.Members {
 		subject := r.Name + "/" + m.Name
 		reason := cmp.Or(r.Reasons[m.Name], "nothing more is known")
 		switch {
 		case m.Health == quorum.Unknown:
-			finding := unknown(subject, reason, "").of(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
-			if hasLostMember { // then the missing majority is why, and not the access
+			finding := unknownFinding(subject, reason, "").withCondition(condition.Of(condition.ControlPlaneNoAnswer, "why", reason))
+			if hasLostMember { // the likely cause is a lost majority, so the advice about access does not apply
 				finding.Action = ""
 			}
 			found = append(found, finding)
 		case m.Health == quorum.Unhealthy:
-			found = append(found, failure(subject, "the member is unhealthy: "+reason, followRepair))
+			found = append(found, failureFinding(subject, "the member is unhealthy: "+reason, followRepair))
 		case m.Learner:
-			found = append(found, warning(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
+			found = append(found, warningFinding(subject, "it is a learner and has no vote yet", "it becomes a voter when it has caught up"))
 		default:
-			well = append(well, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
+			healthy = append(healthy, Finding{Severity: OK, Subject: subject, Message: "the member votes and is healthy"})
 		}
 	}
 	switch {
 	case len(found) == 0 && r.Leader == "":
-		found = append(found, failure(r.Name, "no leader that a majority agrees on", "try again in a moment; an election takes seconds"))
+		found = append(found, failureFinding(r.Name, "no leader that a majority agrees on", "try again in a moment; an election takes seconds"))
 	case len(found) == 0:
 		return nil
 	case r.Leader == "":
 		found[0].Action = "if quorum is lost, follow docs/how-to/on-call.md#quorum-is-lost"
 	}
-	return append(found, well...)
+	return append(found, healthy...)
 }
 
-// steady says how many more may fail where all are well.
-func steady(r etcdclient.Report) []Finding {
+// checkFaultTolerance reports how many members of a healthy etcd cluster may fail. It warns of a single member or an even
+// number of members.
+func checkFaultTolerance(r etcdclient.Report) []Finding {
 	margin := quorum.Decide(r.Cluster, func(quorum.Member) bool { return false }).Margin
 	spare := margin.HealthyNow - margin.Majority
 	names := make([]string, len(r.Members))
@@ -79,18 +82,19 @@ func steady(r etcdclient.Report) []Finding {
 	text := fmt.Sprintf("%s vote and are healthy, %s leads; %d more may fail", strings.Join(names, ", "), r.Leader, spare)
 	switch {
 	case margin.Voters == 1:
-		return []Finding{warning(r.Name, "it has one member, "+r.Leader+", which is healthy: none may fail", "three control-plane nodes in three zones survive the loss of one")}
+		return []Finding{warningFinding(r.Name, "it has one member, "+r.Leader+", which is healthy: none may fail", "three control-plane nodes in three zones survive the loss of one")}
 	case margin.Voters%2 == 0:
-		return []Finding{warning(r.Name, text+", as with one member fewer", "use an odd number of etcd members")}
+		return []Finding{warningFinding(r.Name, text+", as with one member fewer", "use an odd number of etcd members")}
 	}
 	return []Finding{{Severity: OK, Subject: r.Name, Message: text}}
 }
 
-// room compares the databases with the size at which etcd takes no more writes. What to do about an alarm is among the repairs.
-func room(r etcdclient.Report) []Finding {
+// checkDatabaseSize compares each member's database with the quota at which etcd rejects writes. checkRepairs gives the remedy
+// for a NOSPACE alarm.
+func checkDatabaseSize(r etcdclient.Report) []Finding {
 	var found []Finding
 	if len(r.NoSpace) > 0 {
-		found = append(found, failure(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
+		found = append(found, failureFinding(r.Name, "it has raised the alarm NOSPACE, and rejects writes",
 			"quorate run compacts and defragments it, and disarms the alarm if that frees enough; otherwise follow the finding under repairs"))
 	}
 	for _, member := range slices.Sorted(maps.Keys(r.Sizes)) {
@@ -109,9 +113,9 @@ func room(r etcdclient.Report) []Finding {
 			action = "quorate run defragments it in the next maintenance window; see docs/how-to/maintain-etcd.md if it does not"
 		}
 		if used >= etcdclient.FullPercent {
-			found = append(found, failure(subject, text, action))
+			found = append(found, failureFinding(subject, text, action))
 		} else {
-			found = append(found, warning(subject, text, action))
+			found = append(found, warningFinding(subject, text, action))
 		}
 	}
 	if len(found) == 0 && len(r.Sizes) > 0 {

@@ -29,14 +29,15 @@ type Fact[T any] struct {
 // Known reports whether there is a value.
 func (f Fact[T]) Known() bool { return f.Unknown == "" }
 
-// Facts are all that [Judge] goes by.
+// Facts is everything that the checks know about a cluster.
 type Facts struct {
-	// Planned has all that follows up to Control. Digest is that of the manifests.
+	// Planned is the result of planning. Except for Digest and At, the fields from here to WaitingRestore are derived from it.
 	Planned reconcile.Planned
+	// Digest is the hash of the manifests.
 	Digest  string
 	Cluster desired.Cluster
 	At      time.Time
-	// State is what AWS has, and Plan what it takes to make the manifest of it.
+	// State is what AWS has. Plan has the changes that would make it match the manifests.
 	State actual.State
 	Plan  diff.Plan
 	Steps []order.Step
@@ -44,11 +45,12 @@ type Facts struct {
 	PlanFailure condition.Condition
 	// Unconfirmed is set for a plan that waits for a confirmation, and Drift for drift that is only reported.
 	Unconfirmed, Drift condition.Condition
-	// Halted says that a rollout has halted, and that these manifests do not end that.
+	// Halted is set if a rollout has halted, and these manifests do not end the halt.
 	Halted bool
-	// Stopped says that the control plane is at zero, as the manifests ask. Only the lease is asked about then.
+	// Stopped is set if the control plane is scaled to zero, as the manifests ask. Only the manifest and lease checks run
+	// then.
 	Stopped bool
-	// Deregistered are the pinned images that no longer exist.
+	// Deregistered has a condition for each pinned AMI that no longer exists.
 	Deregistered []condition.Condition
 	// Restoring is zero unless etcd is being restored.
 	Restoring condition.Condition
@@ -56,57 +58,57 @@ type Facts struct {
 	WaitingRestore condition.Condition
 	Control        Fact[Control]
 	Holder         Fact[Holder]
-	// Service is zero if none has ever reported on the cluster, or if its status cannot be read.
+	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
 	Service Service
 	// Drains are the nodes that are being drained, or were set aside, sorted by name.
 	Drains []Drain
 	Groups Fact[[]vitals.Group]
-	// Kubernetes is unknown without access.
+	// Kubernetes is unknown without access to the cluster's API.
 	Kubernetes Fact[Kubernetes]
-	// Copies are of the etcd clusters, sorted by name.
+	// Copies has the latest backup and snapshot of each etcd cluster, sorted by name.
 	Copies []Copies
-	// ZoneLoss is [reconcile.Planned.ZoneLoss].
+	// ZoneLoss has the impact of losing each availability zone.
 	ZoneLoss []zoneloss.Impact
-	// Serving are what the API servers show, sorted by group.
+	// Serving has the certificate that each API server presents, sorted by group.
 	Serving []Serving
-	// Authority are the certificates that may sign for API servers.
+	// Authority has the CA certificates that may sign the API servers' certificates.
 	Authority Fact[[]*x509.Certificate]
 }
 
 // A Holder is the process that has the cluster's lease. It is zero if there is none.
 type Holder struct {
 	Text string
-	// ByCommand is set for quorate apply, and not for the service.
+	// ByCommand is set if the holder is quorate apply rather than the service.
 	ByCommand bool
 }
 
-// Service is what the state store says of the service that manages the cluster.
+// Service is the stored status of the service that manages the cluster, and whether that service is running.
 type Service struct {
 	status.Stored
 	Running, Stopped bool
 }
 
-// Control is the control plane, and what is wrong with any group and being repaired.
+// Control is the status of the control plane, with the repair advice for all groups.
 type Control struct {
 	Status controlplane.Status
 	Advice []repair.Advice
 }
 
-// Kubernetes is what the cluster's own API says.
+// Kubernetes is the data that was read from the cluster's Kubernetes API.
 type Kubernetes struct {
-	// Nodes are by EC2 instance id.
+	// Nodes is keyed by EC2 instance ID.
 	Nodes  map[string]kube.Node
 	System kube.System
 }
 
-// Copies tell when the data of an etcd cluster was last copied.
+// Copies says when the data of one etcd cluster was last backed up and snapshotted.
 type Copies struct {
 	Etcd string
 	// Store is the URL where etcd-manager keeps backups.
 	Store string
-	// Backup and Snapshot are when the newest complete one was taken; zero if there is none.
+	// Backup and Snapshot are the times of the newest complete backup and volume snapshot. Each is zero if there is none.
 	Backup, Snapshot Fact[time.Time]
-	// Status is nil unless the backups are verified.
+	// Status is nil unless backup verification is enabled.
 	Status *backups.Status
 }
 

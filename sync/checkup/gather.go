@@ -29,33 +29,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Sources are where facts come from. None of them changes anything.
+// Sources are the read-only functions and clients that facts are gathered from.
 type Sources struct {
-	// Plan observes AWS and compares; [reconcile.Planner.Inspect] does. Nothing else is asked if it fails.
+	// Plan observes AWS and compares it with the manifests; see [reconcile.Planner.Inspect]. If it fails, no other source is
+	// read.
 	Plan func(context.Context, desired.Cluster) (reconcile.Planned, error)
-	// Advise checks the control plane, and what is wrong with groups; [apply.Watcher.Advise] does.
+	// Advise observes the control plane, and returns the repair advice for all groups; see [apply.Watcher.Advise].
 	Advise  func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
 	Groups  func(ctx context.Context, cluster string) ([]vitals.Group, error)
 	Holder  func(context.Context, desired.Cluster) (Holder, error)
 	Service func(context.Context, desired.Cluster) (Service, error)
-	// InspectStatus is [reconcile.Planner.InspectStatus].
+	// InspectStatus builds a status from an inspection; see [reconcile.Planner.InspectStatus].
 	InspectStatus func(context.Context, reconcile.Inspection) status.Status
 	Snapshots     func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
-	// Kubernetes is nil without access to it.
+	// Kubernetes is nil without access to the cluster's API.
 	Kubernetes KubernetesAPI
-	// Backups is [backups.Client.Load].
+	// Backups lists the backups of each etcd cluster; see [backups.Client.Load].
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
-	// Authority reads the certificates in the state store; no private key.
+	// Authority reads the CA certificates from the state store. It reads no private key.
 	Authority func(context.Context, desired.Cluster) ([]*x509.Certificate, error)
-	// Forward reaches a port of an instance through the Kubernetes API, as in [etcdclient.Prober]. It is tried first; nil
-	// without access.
+	// Forward connects to a port of an instance through the Kubernetes API, as in [etcdclient.Prober]. It is tried before
+	// Dial, and is nil without access to Kubernetes.
 	Forward func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error)
-	// Dial reaches instances by their private addresses.
+	// Dial connects to instances by their private addresses.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	Now  func() time.Time
 }
 
-// KubernetesAPI is what is asked of Kubernetes; [kube.Cluster] answers.
+// KubernetesAPI is the part of the Kubernetes API that the checks read; [kube.Cluster] implements it.
 type KubernetesAPI interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	System(ctx context.Context) (kube.System, error)
@@ -63,65 +64,81 @@ type KubernetesAPI interface {
 	Owners(ctx context.Context, pods []string) ([]string, error)
 }
 
-// patience bounds each question beside AWS's, which have their own.
-const patience = 10 * time.Second
+// probeTimeout limits the connection to one API server. Gathering a whole fact may take three times as long.
+const probeTimeout = 10 * time.Second
 
-// Gather asks all sources side by side, except for those of the checks left out. What cannot be learned is
-// unknown, with the reason.
+// Gather reads all sources in parallel. It skips sources that are needed only by the checks named in without. A fact that
+// cannot be read is unknown, with the reason. Gather returns an error only if planning fails.
 func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...string) (Facts, error) {
 	planned, err := s.Plan(ctx, c)
 	if err != nil {
 		return Facts{}, err
 	}
-	state := planned.State
-	f := Facts{Planned: planned, Digest: c.Digest, Cluster: planned.Cluster, State: state, Plan: planned.Plan, Steps: planned.Steps, PlanFailure: planned.PlanFailure, Unconfirmed: planned.AwaitsConfirmation()}
-	f.Stopped, f.Deregistered = planned.Stopped(), planned.DeregisteredImages()
-	f.ZoneLoss, f.Restoring = planned.ZoneLoss(), planned.Restoring()
-	f.WaitingRestore = planned.WaitingRestore()
-	f.Drift = planned.ReportedDrift()
-	f.Halted = planned.Halted()
+	f := newFacts(planned, c.Digest)
 	if f.Stopped {
 		without = slices.DeleteFunc(Checks(), func(name string) bool { return appliesWhenStopped(name) && !slices.Contains(without, name) })
 	}
 	var all gosync.WaitGroup
-	ask := func(question func(), checks ...string) {
-		if slices.ContainsFunc(checks, func(name string) bool { return !slices.Contains(without, name) }) {
-			all.Go(question)
+	// start runs gather in the background, unless all checks that need its result are left out.
+	start := func(gather func(), neededBy ...string) {
+		if slices.ContainsFunc(neededBy, func(name string) bool { return !slices.Contains(without, name) }) {
+			all.Go(gather)
 		}
 	}
-	ask(func() {
-		f.Control = learn(ctx, func(ctx context.Context) (seen Control, err error) {
-			seen.Status, seen.Advice, err = s.Advise(ctx, planned.Input(c))
-			if err == nil && len(seen.Status.Nodes) == 0 {
+	start(func() {
+		f.Control = gatherFact(ctx, func(ctx context.Context) (control Control, err error) {
+			control.Status, control.Advice, err = s.Advise(ctx, planned.Input(c))
+			if err == nil && len(control.Status.Nodes) == 0 {
 				err = errors.New("there is no control plane yet")
 			}
-			return seen, err
+			return control, err
 		})
 	}, "control-plane", "etcd", "repairs")
-	ask(func() {
-		f.Groups = learn(ctx, func(ctx context.Context) ([]vitals.Group, error) { return s.Groups(ctx, c.Name) })
+	start(func() {
+		f.Groups = gatherFact(ctx, func(ctx context.Context) ([]vitals.Group, error) { return s.Groups(ctx, c.Name) })
 	}, "instances", "templates", "launches")
-	ask(func() {
-		f.Holder = learn(ctx, func(ctx context.Context) (Holder, error) { return s.Holder(ctx, c) })
-		f.Service = learn(ctx, func(ctx context.Context) (Service, error) { return s.Service(ctx, c) }).Value
+	start(func() {
+		f.Holder = gatherFact(ctx, func(ctx context.Context) (Holder, error) { return s.Holder(ctx, c) })
+		f.Service = gatherFact(ctx, func(ctx context.Context) (Service, error) { return s.Service(ctx, c) }).Value
 	}, "lease")
-	ask(func() { f.Kubernetes = s.kubernetes(ctx) }, "kubernetes")
-	ask(func() { f.Drains = s.drains(ctx, planned) }, drainsCheck)
-	ask(func() { f.Copies = s.copies(ctx, planned) }, "backups")
-	ask(func() { f.Serving = s.serving(ctx, c, state) }, "certificates")
-	ask(func() {
-		f.Authority = learn(ctx, func(ctx context.Context) ([]*x509.Certificate, error) { return s.Authority(ctx, c) })
+	start(func() { f.Kubernetes = s.gatherKubernetes(ctx) }, "kubernetes")
+	start(func() { f.Drains = s.gatherDrains(ctx, planned) }, drainsCheck)
+	start(func() { f.Copies = s.gatherBackups(ctx, planned) }, "backups")
+	start(func() { f.Serving = s.gatherServingCertificates(ctx, c, planned.State) }, "certificates")
+	start(func() {
+		f.Authority = gatherFact(ctx, func(ctx context.Context) ([]*x509.Certificate, error) { return s.Authority(ctx, c) })
 	}, "certificates")
 	all.Wait()
 	f.At = s.Now()
 	return f, nil
 }
 
-// learn turns an answer into a fact.
-func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fact[T] {
-	ctx, cancel := context.WithTimeout(ctx, 3*patience)
+// newFacts returns the facts that follow from the plan alone. digest is the hash of the manifests.
+func newFacts(planned reconcile.Planned, digest string) Facts {
+	return Facts{
+		Planned:        planned,
+		Digest:         digest,
+		Cluster:        planned.Cluster,
+		State:          planned.State,
+		Plan:           planned.Plan,
+		Steps:          planned.Steps,
+		PlanFailure:    planned.PlanFailure,
+		Unconfirmed:    planned.AwaitsConfirmation(),
+		Stopped:        planned.Stopped(),
+		Deregistered:   planned.DeregisteredImages(),
+		ZoneLoss:       planned.ZoneLoss(),
+		Restoring:      planned.Restoring(),
+		WaitingRestore: planned.WaitingRestore(),
+		Drift:          planned.ReportedDrift(),
+		Halted:         planned.Halted(),
+	}
+}
+
+// gatherFact calls read with a timeout, and returns its result as a fact. An error or a panic makes the fact unknown.
+func gatherFact[T any](ctx context.Context, read func(context.Context) (T, error)) Fact[T] {
+	ctx, cancel := context.WithTimeout(ctx, 3*probeTimeout)
 	defer cancel()
-	value, err := func() (_ T, err error) { defer condition.Recover(&err); return ask(ctx) }()
+	value, err := func() (_ T, err error) { defer condition.Recover(&err); return read(ctx) }()
 	if err != nil {
 		return Fact[T]{Unknown: cmp.Or(printable.WithoutDialErrors(apply.ReasonOf(err).String()), "it is not known why")}
 	}
@@ -130,11 +147,11 @@ func learn[T any](ctx context.Context, ask func(context.Context) (T, error)) Fac
 
 const noKubernetesAccess = "there is no access to Kubernetes"
 
-func (s Sources) kubernetes(ctx context.Context) Fact[Kubernetes] {
+func (s Sources) gatherKubernetes(ctx context.Context) Fact[Kubernetes] {
 	if s.Kubernetes == nil {
 		return Fact[Kubernetes]{Unknown: noKubernetesAccess}
 	}
-	return learn(ctx, func(ctx context.Context) (k Kubernetes, err error) {
+	return gatherFact(ctx, func(ctx context.Context) (k Kubernetes, err error) {
 		if k.Nodes, err = s.Kubernetes.Nodes(ctx); err != nil {
 			return k, err
 		}
@@ -143,27 +160,28 @@ func (s Sources) kubernetes(ctx context.Context) Fact[Kubernetes] {
 	})
 }
 
-// copies asks each backup store once, and for the snapshots of all volumes at once.
-func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies {
+// gatherBackups returns the newest backup and snapshot of each etcd cluster. It lists each backup store once, and the
+// snapshots of all volumes in one call.
+func (s Sources) gatherBackups(ctx context.Context, planned reconcile.Planned) []Copies {
 	state := planned.State
 	stores := backupStores(planned.Cluster)
-	volumes := map[string]string{}
-	ids := []string{} // volume id → etcd cluster
+	etcdByVolume := map[string]string{} // volume ID → etcd cluster
+	ids := []string{}
 	for _, v := range topology.Of[topology.Volume](state.Topology) {
 		if id, ok := state.Bindings.ID(v.Ref()); ok && v.EtcdCluster != "" {
-			volumes[id] = v.EtcdCluster
+			etcdByVolume[id] = v.EtcdCluster
 			ids = append(ids, id)
 		}
 	}
-	snapshots := learn(ctx, func(ctx context.Context) ([]vitals.Snapshot, error) { return s.Snapshots(ctx, ids) })
+	snapshots := gatherFact(ctx, func(ctx context.Context) ([]vitals.Snapshot, error) { return s.Snapshots(ctx, ids) })
 	var all gosync.WaitGroup
 	for i := range stores {
 		all.Go(func() {
-			stores[i].Backup = learn(ctx, func(ctx context.Context) (time.Time, error) { return s.newestBackup(ctx, planned.Cluster, &stores[i]) })
+			stores[i].Backup = gatherFact(ctx, func(ctx context.Context) (time.Time, error) { return s.newestBackup(ctx, planned.Cluster, &stores[i]) })
 		})
 		stores[i].Snapshot.Unknown = snapshots.Unknown
 		for _, snapshot := range snapshots.Value { // the newest first
-			if volumes[snapshot.Volume] == stores[i].Etcd {
+			if etcdByVolume[snapshot.Volume] == stores[i].Etcd {
 				stores[i].Snapshot.Value = snapshot.Taken
 				break
 			}
@@ -173,7 +191,8 @@ func (s Sources) copies(ctx context.Context, planned reconcile.Planned) []Copies
 	return stores
 }
 
-// newestBackup lists one store, so that a store that cannot be read leaves the others known. It also sets c.Status.
+// newestBackup returns the time of the newest backup of one etcd cluster, and sets c.Status. Each store is listed separately,
+// so that an unreadable one does not make the others unknown.
 func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *Copies) (newest time.Time, err error) {
 	settings := cluster.Settings()
 	settings.BackupStores = map[string]string{c.Etcd: c.Store}
@@ -185,7 +204,7 @@ func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *C
 		c.Status = &all[0]
 	}
 	for _, b := range all[0].Backups {
-		if b.Size > 0 { // without its data it is no copy
+		if b.Size > 0 { // skip a backup whose data is missing
 			newest = b.Time
 		}
 	}
@@ -201,55 +220,57 @@ func backupStores(c desired.Cluster) []Copies {
 	return slices.SortedFunc(maps.Values(byName), func(a, b Copies) int { return cmp.Compare(a.Etcd, b.Etcd) })
 }
 
-// apiPort is where API servers serve on their own instance; kops knows no other.
+// apiPort is the port on which an API server listens on its own instance. kops supports no other.
 const apiPort = 443
 
-// serving shakes hands with the API server of each control-plane node.
-func (s Sources) serving(ctx context.Context, c desired.Cluster, state actual.State) []Serving {
+// gatherServingCertificates fetches the certificate of the API server on each control-plane node that is in service.
+func (s Sources) gatherServingCertificates(ctx context.Context, c desired.Cluster, state actual.State) []Serving {
 	nodes := slices.DeleteFunc(slices.Clone(state.Instances), func(m topology.Instance) bool {
 		return m.Role != topology.ControlPlane || !m.InService()
 	})
 	all := make([]Serving, len(nodes))
-	var shakes gosync.WaitGroup
+	var handshakes gosync.WaitGroup
 	for i, m := range nodes {
 		all[i] = Serving{Group: m.Group, Instance: m.ID}
-		shakes.Go(func() {
-			all[i].Certificate = learn(ctx, func(ctx context.Context) (*x509.Certificate, error) {
-				return s.certificate(ctx, m, c.API)
+		handshakes.Go(func() {
+			all[i].Certificate = gatherFact(ctx, func(ctx context.Context) (*x509.Certificate, error) {
+				return s.fetchCertificate(ctx, m, c.API)
 			})
 		})
 	}
-	shakes.Wait()
+	handshakes.Wait()
 	slices.SortFunc(all, func(a, b Serving) int {
 		return cmp.Or(topology.CompareRefs(a.Group, b.Group), cmp.Compare(a.Instance, b.Instance))
 	})
 	return all
 }
 
-// reach connects with the API server of an instance: through the API from wherever kubectl works, or else directly.
-func (s Sources) reach(ctx context.Context, m topology.Instance) (net.Conn, error) {
-	directly := func() (net.Conn, error) {
+// dialAPIServer connects to the API server on an instance. It first tries through the Kubernetes API, which works wherever
+// kubectl does, and then directly.
+func (s Sources) dialAPIServer(ctx context.Context, m topology.Instance) (net.Conn, error) {
+	dialDirectly := func() (net.Conn, error) {
 		return s.Dial(ctx, "tcp", netip.AddrPortFrom(m.PrivateIP, apiPort).String())
 	}
 	if s.Forward == nil {
-		return directly()
+		return dialDirectly()
 	}
-	conn, through := s.Forward(ctx, "main", m.ID, apiPort)
-	if through == nil {
+	conn, forwardErr := s.Forward(ctx, "main", m.ID, apiPort)
+	if forwardErr == nil {
 		return conn, nil
 	}
-	conn, err := directly()
+	conn, err := dialDirectly()
 	if err != nil {
-		return nil, fmt.Errorf("through Kubernetes: %w; directly: %w", through, err)
+		return nil, fmt.Errorf("through Kubernetes: %w; directly: %w", forwardErr, err)
 	}
 	return conn, nil
 }
 
-// certificate takes what is shown for what it is: who signed it is judged later, and nothing is sent.
-func (s Sources) certificate(ctx context.Context, m topology.Instance, serverName string) (*x509.Certificate, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// fetchCertificate returns the certificate that an API server presents in the TLS handshake. Skipping verification is safe
+// here: no data is sent, and checkCertificates checks the signer later.
+func (s Sources) fetchCertificate(ctx context.Context, m topology.Instance, serverName string) (*x509.Certificate, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := s.reach(ctx, m)
+	conn, err := s.dialAPIServer(ctx, m)
 	if err != nil {
 		return nil, err
 	}
@@ -258,9 +279,9 @@ func (s Sources) certificate(ctx context.Context, m topology.Instance, serverNam
 	if err := client.HandshakeContext(ctx); err != nil {
 		return nil, fmt.Errorf("shake hands with %s: %w", m.ID, err)
 	}
-	shown := client.ConnectionState().PeerCertificates
-	if len(shown) == 0 {
+	chain := client.ConnectionState().PeerCertificates
+	if len(chain) == 0 {
 		return nil, errors.New("it shows none")
 	}
-	return shown[0], nil
+	return chain[0], nil
 }

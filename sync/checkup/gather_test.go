@@ -195,7 +195,7 @@ func TestTheCertificateOfAnAPIServerIsTheOneThatItShows(t *testing.T) {
 			f := healthy(t)
 			f.State.Instances = f.State.Instances[:1]
 			f.State.Instances[0].PrivateIP = netip.MustParseAddr("172.20.32.5")
-			got := s.serving(t.Context(), f.Cluster, f.State)
+			got := s.gatherServingCertificates(t.Context(), f.Cluster, f.State)
 			if len(got) != 1 || !got[0].Certificate.Known() || !got[0].Certificate.Value.Equal(server.Certificate()) || asked != c.asked {
 				t.Errorf("asked %s, got %+v", asked, got)
 			}

@@ -10,15 +10,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// instances asks whether every group of workers and bastions has the instances that it is meant to have. The
-// control-plane nodes are asked about apart.
-func instances(f Facts) []Finding {
+// checkInstances checks that every worker and bastion group has its desired number of instances in service. checkControlPlane
+// covers the control-plane groups.
+func checkInstances(f Facts) []Finding {
 	if !f.Groups.Known() {
-		return []Finding{unknown("", "how many instances the groups are meant to have: "+f.Groups.Unknown, "")}
+		return []Finding{unknownFinding("", "how many instances the groups are meant to have: "+f.Groups.Unknown, "")}
 	}
 	var found []Finding
 	groups := 0
-	all := 0
+	total := 0
 	for _, g := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
 		if g.Role == topology.ControlPlane {
 			continue
@@ -26,24 +26,24 @@ func instances(f Facts) []Finding {
 		groups++
 		i := slices.IndexFunc(f.Groups.Value, func(live vitals.Group) bool { return live.Ref == g.Ref() })
 		if i < 0 {
-			found = append(found, failure(g.Name, "the group is not there", "quorate apply creates it"))
+			found = append(found, failureFinding(g.Name, "the group is not there", "quorate apply creates it"))
 			continue
 		}
-		working, rest := f.working(g.Ref())
-		all += working
-		if live := f.Groups.Value[i]; working < live.Desired {
-			found = append(found, failure(g.Name, fmt.Sprintf("%d of %s in service%s", working, printable.Count(live.Desired, "instance"), rest), "see the launches check for launch failures"))
+		inService, others := f.countInService(g.Ref())
+		total += inService
+		if live := f.Groups.Value[i]; inService < live.Desired {
+			found = append(found, failureFinding(g.Name, fmt.Sprintf("%d of %s in service%s", inService, printable.Count(live.Desired, "instance"), others), "see the launches check for launch failures"))
 		}
 	}
-	found = append(found, f.strays()...)
+	found = append(found, f.checkUnmanagedInstances()...)
 	if len(found) > 0 {
 		return found
 	}
-	return ok(fmt.Sprintf("%s of %s in service", printable.Count(all, "instance"), printable.Count(groups, "group")))
+	return okFindings(fmt.Sprintf("%s of %s in service", printable.Count(total, "instance"), printable.Count(groups, "group")))
 }
 
-// working counts the instances of a group that AWS counts, and names the others.
-func (f Facts) working(group topology.Ref) (n int, rest string) {
+// countInService counts the instances of a group that are in service. detail describes the others in parentheses, or is empty.
+func (f Facts) countInService(group topology.Ref) (n int, detail string) {
 	var others []string
 	for _, m := range f.State.Instances {
 		switch {
@@ -60,16 +60,16 @@ func (f Facts) working(group topology.Ref) (n int, rest string) {
 	return n, " (" + strings.Join(others, ", ") + ")"
 }
 
-// strays are instances that neither a group nor Karpenter manages.
-func (f Facts) strays() []Finding {
+// checkUnmanagedInstances returns a warning for each instance that neither a group nor Karpenter manages.
+func (f Facts) checkUnmanagedInstances() []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch {
 		case m.Gone() || !m.Group.IsZero() || m.NodePool != "":
 		case !m.Detached.IsZero():
-			found = append(found, warning(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready"))
+			found = append(found, warningFinding(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready"))
 		default:
-			found = append(found, warning(m.ID, "it carries the cluster's tags and belongs to no group", "terminate it, or take the tag "+topology.TagCluster+" from it"))
+			found = append(found, warningFinding(m.ID, "it carries the cluster's tags and belongs to no group", "terminate it, or take the tag "+topology.TagCluster+" from it"))
 		}
 	}
 	return found

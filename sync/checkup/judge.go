@@ -14,31 +14,31 @@ import (
 type Severity string
 
 const (
-	// OK was checked and is as it should be.
+	// OK means that the check found no problem.
 	OK Severity = "ok"
-	// Warning works now and should not stay so.
+	// Warning means that the subject works now, but needs attention.
 	Warning Severity = "warning"
-	// Failure does not work.
+	// Failure means that the subject does not work.
 	Failure Severity = "failure"
-	// Unknown could not be learned, which is never ok.
+	// Unknown means that the subject could not be checked. That never counts as healthy.
 	Unknown Severity = "unknown"
 )
 
-// A Finding is one sentence of a [Report].
+// A Finding is one result of a check.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	// Check is the name of the check that found it; see [Checks].
 	Check string `json:"check"`
-	// Subject is what it is about: a group, an instance, an etcd cluster; empty for the whole cluster.
+	// Subject is the group, instance or etcd cluster that the finding is about. It is empty for the whole cluster.
 	Subject string `json:"subject,omitempty"`
 	Message string `json:"message"`
-	// Code is that of the condition behind it, if there is one.
+	// Code is the code of the underlying condition, if there is one.
 	Code condition.Code `json:"code,omitempty"`
-	// Action says what to do; empty where nothing is to be done.
+	// Action says what to do. It is empty if no action is needed.
 	Action string `json:"action,omitempty"`
 }
 
-// A Report is all findings about a cluster, in the order of the checks.
+// A Report has all findings about a cluster, in the order of the checks.
 type Report struct {
 	Cluster string    `json:"cluster"`
 	Region  string    `json:"region"`
@@ -56,7 +56,8 @@ type Report struct {
 	Without []string `json:"without,omitempty"`
 }
 
-// withStatus adds the status. The zone table is about a cluster that has lost nothing yet.
+// withStatus returns the report with the cluster's status. It drops the zone loss table unless health is steady, because the
+// table assumes that nothing has failed yet.
 func (r Report) withStatus(s status.Status) Report {
 	s.Layout = status.Layout{}
 	r.Status = &s
@@ -69,7 +70,7 @@ func (r Report) withStatus(s status.Status) Report {
 	return r
 }
 
-// Count is how many findings have the severity.
+// Count returns the number of findings with the severity.
 func (r Report) Count(s Severity) int {
 	n := 0
 	for _, f := range r.Findings {
@@ -80,31 +81,31 @@ func (r Report) Count(s Severity) int {
 	return n
 }
 
-// check is a function from facts to findings; it does not fill in its own name.
+// A check is a named function from facts to findings. The caller sets [Finding.Check] to the name.
 type check struct {
-	name  string
-	judge func(Facts) []Finding
+	name string
+	run  func(Facts) []Finding
 }
 
 var checks = []check{
-	{"manifest", manifest},
-	{"lease", leased},
-	{"instances", instances},
-	{"control-plane", controlPlane},
-	{"etcd", etcd},
-	{"repairs", repairs},
-	{"templates", templates},
-	{"launches", launches},
-	{"dns", dns},
-	{"kubernetes", kubernetes},
+	{"manifest", checkManifest},
+	{"lease", checkLease},
+	{"instances", checkInstances},
+	{"control-plane", checkControlPlane},
+	{"etcd", checkEtcd},
+	{"repairs", checkRepairs},
+	{"templates", checkTemplates},
+	{"launches", checkLaunches},
+	{"dns", checkDNS},
+	{"kubernetes", checkKubernetes},
 	{drainsCheck, checkDrains},
 	{"backups", checkBackups},
-	{"certificates", certificates},
+	{"certificates", checkCertificates},
 }
 
 func appliesWhenStopped(check string) bool { return check == "manifest" || check == "lease" }
 
-// Checks are the names of all checks, in the order of a report.
+// Checks returns the names of all checks, in the order of a report.
 func Checks() []string {
 	names := make([]string, len(checks))
 	for i, c := range checks {
@@ -113,19 +114,18 @@ func Checks() []string {
 	return names
 }
 
-// Judge turns facts into a report, leaving out the checks named. Every check that is not left out has at least
-// one finding.
+// Judge runs all checks on the facts, except those named in without. Every check that runs has at least one finding.
 func Judge(f Facts, without ...string) Report {
 	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, Without: without, ZoneLoss: f.ZoneLoss}
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue
 		}
-		found := ok("not checked: the cluster is stopped")
+		found := okFindings("not checked: the cluster is stopped")
 		if !f.Stopped || appliesWhenStopped(c.name) {
-			found = c.judge(f)
+			found = c.run(f)
 		}
-		if len(found) == 0 { // a check that says nothing has not run
+		if len(found) == 0 { // a check without findings has verified nothing
 			found = []Finding{{Severity: Unknown, Message: "nothing was found to check"}}
 		}
 		for _, finding := range found {
@@ -137,24 +137,24 @@ func Judge(f Facts, without ...string) Report {
 	return r
 }
 
-// The findings that most checks make.
+// okFindings returns the result of a check that found no problem.
+func okFindings(message string) []Finding { return []Finding{{Severity: OK, Message: message}} }
 
-func ok(message string) []Finding { return []Finding{{Severity: OK, Message: message}} }
-
-func unknown(subject, reason, action string) Finding {
+func unknownFinding(subject, reason, action string) Finding {
 	return Finding{Severity: Unknown, Subject: subject, Message: reason, Action: action}
 }
 
-func failure(subject, message, action string) Finding {
+func failureFinding(subject, message, action string) Finding {
 	return Finding{Severity: Failure, Subject: subject, Message: message, Action: action}
 }
 
-// of is a finding about a condition, which says what to do unless the action does.
-func (f Finding) of(c condition.Condition) Finding {
-	f.Code, f.Action = c.Code, cmp.Or(c.Remedy(), f.Action)
+// withCondition returns the finding with the condition's code. The condition's remedy, if it has one, replaces the action.
+func (f Finding) withCondition(c condition.Condition) Finding {
+	f.Code = c.Code
+	f.Action = cmp.Or(c.Remedy(), f.Action)
 	return f
 }
 
-func warning(subject, message, action string) Finding {
+func warningFinding(subject, message, action string) Finding {
 	return Finding{Severity: Warning, Subject: subject, Message: message, Action: action}
 }

@@ -260,7 +260,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 func TestAnInstanceOfKarpenterIsNoStray(t *testing.T) {
 	f := healthy(t)
 	f.State.Instances = append(f.State.Instances, topology.Instance{ID: "i-9", State: "running", Role: topology.Worker, NodePool: "pool"})
-	if found := f.strays(); len(found) > 0 {
+	if found := f.checkUnmanagedInstances(); len(found) > 0 {
 		t.Error(found)
 	}
 }

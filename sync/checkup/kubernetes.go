@@ -12,49 +12,50 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// kubernetes asks the cluster itself: is every instance a ready node, do the pods that carry it work, and do
-// the versions of kubelets and API server go together.
-func kubernetes(f Facts) []Finding {
+// checkKubernetes checks that every instance is a Ready node, that the critical pods work, and that the kubelet versions are
+// compatible with the API server.
+func checkKubernetes(f Facts) []Finding {
 	if !f.Kubernetes.Known() && f.Kubernetes.Unknown != noKubernetesAccess {
-		return []Finding{unknown("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "")}
+		return []Finding{unknownFinding("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "")}
 	}
 	if !f.Kubernetes.Known() {
-		return []Finding{unknown("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)")}
+		return []Finding{unknownFinding("", "nodes, pods and versions are unknown: "+f.Kubernetes.Unknown, "give access (--kubeconfig, --keys-from-state), or leave the check out (--without kubernetes)")}
 	}
 	k := f.Kubernetes.Value
 	var found []Finding
 	for _, failed := range health.Validate(health.Cluster{At: f.At, Instances: f.State.Instances, Nodes: k.Nodes, Pods: k.System.Pods}) {
-		found = append(found, failure(failed.Subject, failed.Message, failed.Remedy))
+		found = append(found, failureFinding(failed.Subject, failed.Message, failed.Remedy))
 	}
-	found = slices.Concat(found, f.checkCordons(k), skew(k))
+	found = slices.Concat(found, f.checkCordons(k), checkVersionSkew(k))
 	if slices.ContainsFunc(found, func(x Finding) bool { return x.Severity != Warning }) {
 		return found
 	}
 	critical := slices.DeleteFunc(slices.Clone(k.System.Pods), func(p kube.Pod) bool { return !p.Critical })
-	return append(found, ok(fmt.Sprintf("%s of version %s and %s of the system are ready", printable.Count(len(k.Nodes), "node"), k.System.Version, printable.Count(len(critical), "pod")))...)
+	return append(found, okFindings(fmt.Sprintf("%s of version %s and %s of the system are ready", printable.Count(len(k.Nodes), "node"), k.System.Version, printable.Count(len(critical), "pod")))...)
 }
 
-// checkCordons warns of ready nodes that take no new pods.
+// checkCordons returns a warning for each Ready node that is cordoned, but not by Quorate.
 func (f Facts) checkCordons(k Kubernetes) []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch node := k.Nodes[m.ID]; {
 		case !node.Ready, m.Gone(), !node.Draining.IsZero(): // a drain has its own check
 		case !node.Schedulable:
-			found = append(found, warning(node.Name, "the node was cordoned, and not by Quorate", "kubectl uncordon "+node.Name+", when the reason is gone"))
+			found = append(found, warningFinding(node.Name, "the node was cordoned, and not by Quorate", "kubectl uncordon "+node.Name+", when the reason is gone"))
 		}
 	}
 	return found
 }
 
-// oldest is how many minor versions a kubelet may be older than the API server, since Kubernetes 1.28
+// maxKubeletSkew is how many minor versions a kubelet may be older than the API server, since Kubernetes 1.28
 // (https://kubernetes.io/releases/version-skew-policy/). It may not be newer.
-const oldest = 3
+const maxKubeletSkew = 3
 
-func skew(k Kubernetes) []Finding {
+// checkVersionSkew returns a failure for each kubelet that is newer than the API server, or too much older.
+func checkVersionSkew(k Kubernetes) []Finding {
 	server, known := topology.Minor(k.System.Version)
 	if !known {
-		return []Finding{unknown("", "the API server's version reads "+strconv.Quote(k.System.Version), "")}
+		return []Finding{unknownFinding("", "the API server's version reads "+strconv.Quote(k.System.Version), "")}
 	}
 	var found []Finding
 	for _, id := range slices.Sorted(maps.Keys(k.Nodes)) {
@@ -62,11 +63,11 @@ func skew(k Kubernetes) []Finding {
 		kubelet, known := topology.Minor(node.Version)
 		switch {
 		case !known:
-			found = append(found, unknown(node.Name, "the kubelet's version reads "+strconv.Quote(node.Version), ""))
+			found = append(found, unknownFinding(node.Name, "the kubelet's version reads "+strconv.Quote(node.Version), ""))
 		case kubelet > server:
-			found = append(found, failure(node.Name, fmt.Sprintf("the kubelet is of version %s, newer than the API server's %s", node.Version, k.System.Version), "control-plane nodes go first: see quorate plan"))
-		case server-kubelet > oldest:
-			found = append(found, failure(node.Name, fmt.Sprintf("the kubelet is of version %s, more than %d minor versions older than the API server's %s", node.Version, oldest, k.System.Version), "replace the instance: see quorate plan"))
+			found = append(found, failureFinding(node.Name, fmt.Sprintf("the kubelet is of version %s, newer than the API server's %s", node.Version, k.System.Version), "control-plane nodes go first: see quorate plan"))
+		case server-kubelet > maxKubeletSkew:
+			found = append(found, failureFinding(node.Name, fmt.Sprintf("the kubelet is of version %s, more than %d minor versions older than the API server's %s", node.Version, maxKubeletSkew, k.System.Version), "replace the instance: see quorate plan"))
 		}
 	}
 	return found

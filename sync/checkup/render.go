@@ -15,30 +15,31 @@ import (
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// A Painter colours a word of the severity; see [Plain].
+// A Painter returns the text in the color of the severity; see [Plain].
 type Painter func(s Severity, text string) string
 
-// Plain paints nothing.
+// Plain is a [Painter] that adds no color.
 func Plain(_ Severity, text string) string { return text }
 
-// Text writes the status, then the findings as a table, with what to do below each finding, and the sum in the last line.
+// Text writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
 func Text(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
 	if r.Status != nil {
 		_ = statustext.Details(b, *r.Status, r.At) // it writes to memory
 		b.WriteString("\n")
 	}
-	check := len("CHECK")
-	subject := len("SUBJECT")
+	checkWidth := len("CHECK")
+	subjectWidth := len("SUBJECT")
 	for _, f := range r.Findings {
-		check, subject = max(check, len(f.Check)), max(subject, utf8.RuneCountInString(printable.Line(f.Subject)))
+		checkWidth = max(checkWidth, len(f.Check))
+		subjectWidth = max(subjectWidth, utf8.RuneCountInString(printable.Line(f.Subject)))
 	}
-	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", check, "CHECK", subject, "SUBJECT", "FINDING")
+	fmt.Fprintf(b, "%-7s  %-*s  %-*s  %s\n", "STATE", checkWidth, "CHECK", subjectWidth, "SUBJECT", "FINDING")
 	for _, f := range r.Findings {
 		state := paint(f.Severity, fmt.Sprintf("%-7s", f.Severity))
-		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n", state, check, f.Check, subject, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
+		fmt.Fprintf(b, "%s  %-*s  %-*s  %s\n", state, checkWidth, f.Check, subjectWidth, cmp.Or(printable.Line(f.Subject), "-"), printable.Line(f.Message))
 		if f.Action != "" {
-			fmt.Fprintf(b, "%*s→ %s\n", 7+2+check+2+subject+2, "", printable.Line(f.Action))
+			fmt.Fprintf(b, "%*s→ %s\n", 7+2+checkWidth+2+subjectWidth+2, "", printable.Line(f.Action))
 		}
 	}
 	writeZoneLoss(b, r.ZoneLoss)
@@ -59,7 +60,7 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 	_ = table.Flush() // it writes to memory
 }
 
-// Sum is the report in one line.
+// Sum summarizes the report in one line.
 func (r Report) Sum(paint Painter) string {
 	var counts []string
 	for _, s := range []Severity{Failure, Unknown, Warning} {
@@ -87,7 +88,8 @@ func (r Report) Sum(paint Painter) string {
 	return text
 }
 
-// describeFailure names the health, unless only other checks have failed.
+// describeFailure returns the verdict for a report that is not healthy. That is the cluster's health state, or "not ready" if
+// only other checks have failed.
 func (r Report) describeFailure() string {
 	switch {
 	case r.Status == nil, r.Status.Health.State == health.Healthy:

@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// repairs tells what the service found wrong with groups, in its own words: it asks the same rules. What only
-// an operator can repair is a failure; what AWS or quorate is repairing is not yet.
-func repairs(f Facts) []Finding {
+// checkRepairs reports what is wrong with groups, by the same rules as the service. A problem that only an operator can repair
+// is a failure. One that AWS or Quorate is repairing is a warning.
+func checkRepairs(f Facts) []Finding {
 	if !f.Control.Known() {
-		return []Finding{unknown("", "what is wrong with the groups: "+f.Control.Unknown, "")}
+		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.Control.Unknown, "")}
 	}
 	var found []Finding
 	for _, a := range f.Control.Value.Advice {
@@ -21,11 +21,11 @@ func repairs(f Facts) []Finding {
 			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
 		}
 		if a.Reason.Unseen() {
-			found = append(found, unknown(a.Group.Name, text, "").of(a.Reason))
+			found = append(found, unknownFinding(a.Group.Name, text, "").withCondition(a.Reason))
 			continue
 		}
 		if a.Reason.Who.Person() {
-			found = append(found, failure(a.Group.Name, text, "this waits for the "+who).of(a.Reason))
+			found = append(found, failureFinding(a.Group.Name, text, "this waits for the "+who).withCondition(a.Reason))
 			continue
 		}
 		action := "it is repaired by " + who
@@ -38,7 +38,7 @@ func repairs(f Facts) []Finding {
 		found = append(found, Finding{Severity: Warning, Subject: a.Group.Name, Message: text, Action: action, Code: a.Reason.Code})
 	}
 	if len(found) == 0 {
-		return ok("no roll has halted, and nothing waits to be repaired")
+		return okFindings("no roll has halted, and nothing waits to be repaired")
 	}
 	return found
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// statusChecks are those whose facts a status needs.
+// statusChecks are the checks whose facts are needed to build a status.
 var statusChecks = []string{"control-plane", "lease", drainsCheck}
 
 // Status observes a cluster, and builds its status. It fails only if AWS cannot be read.
@@ -21,22 +21,22 @@ func (s Sources) Status(ctx context.Context, c desired.Cluster) (status.Status, 
 	if err != nil {
 		return status.Status{}, err
 	}
-	return s.statusOf(ctx, f), nil
+	return s.buildStatus(ctx, f), nil
 }
 
-// Check is [Sources.Status] with the findings of all checks but those named.
+// Check observes a cluster, and returns its status with the findings of all checks except those named in without.
 func (s Sources) Check(ctx context.Context, c desired.Cluster, without ...string) (Report, error) {
 	f, err := s.Gather(ctx, c, slices.DeleteFunc(slices.Clone(without), func(name string) bool { return slices.Contains(statusChecks, name) })...)
 	if err != nil {
 		return Report{}, err
 	}
-	return Judge(f, without...).withStatus(s.statusOf(ctx, f)), nil
+	return Judge(f, without...).withStatus(s.buildStatus(ctx, f)), nil
 }
 
-// statusOf has the health that this command has observed. A running service knows more about the sync: its rules, its
-// failures and its Git host.
-func (s Sources) statusOf(ctx context.Context, f Facts) status.Status {
-	in := reconcile.Inspection{Planned: f.Planned, Report: f.expectedReport(), Unattended: f.unattended()}
+// buildStatus builds the status with the health that this command has observed. It takes the sync state from a running service
+// if that is current, because only the service knows its rules, its failures and its Git host.
+func (s Sources) buildStatus(ctx context.Context, f Facts) status.Status {
+	in := reconcile.Inspection{Planned: f.Planned, Report: f.expectedReport(), Unattended: f.unattendedReason()}
 	if f.Service.Running {
 		in.LastHealth = f.Service.Status.Health
 	}
@@ -53,8 +53,8 @@ func (s Sources) statusOf(ctx context.Context, f Facts) status.Status {
 	return service
 }
 
-// isServiceCurrent reports that the service's sync is about what this command sees. If the service has found nothing to do,
-// this command's plan is the newer one.
+// isServiceCurrent reports whether the service's stored sync state applies to the manifests that this command sees. It is
+// false if the service found nothing to do, because this command's plan is then more recent.
 func (f Facts) isServiceCurrent() bool {
 	service := f.Service
 	switch {
@@ -66,20 +66,21 @@ func (f Facts) isServiceCurrent() bool {
 	return service.Digest == "" || service.Digest == f.Digest
 }
 
-// expectedReport is what a reconcile would find before its first step.
+// expectedReport returns the report that a reconcile would have before its first step.
 func (f Facts) expectedReport() apply.Report {
 	report := apply.Report{Halted: f.Halted, Settling: f.listWaits()}
 	if seen := f.Control.Value.Status; f.Control.Known() && len(seen.Nodes) > 0 {
 		report.Status = &seen
 	}
-	for _, advice := range f.advice() {
+	for _, advice := range f.observedAdvice() {
 		report.Repairs = append(report.Repairs, controlplane.Repair{Advice: advice})
 	}
 	return report
 }
 
-// unattended is what the cluster waits for while no process works on it. Such a cluster is not in progress.
-func (f Facts) unattended() condition.Condition {
+// unattendedReason returns what the cluster waits for while no process is working on it, so that it is not shown as
+// progressing. It is zero if a process is active, the cluster is paused, or a user must act anyway.
+func (f Facts) unattendedReason() condition.Condition {
 	if f.Service.Running || f.Holder.Value.Text != "" || f.Cluster.Policy.Paused != "" {
 		return condition.Condition{}
 	}

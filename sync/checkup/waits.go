@@ -14,47 +14,49 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// listWaits is what a reconcile would wait for, apart from repairs: first what is down, then what is in progress, then what is
-// only to be done.
+// listWaits returns what a reconcile would wait for, apart from repairs: first what is down, then what is in progress, then
+// what has not started.
 func (f Facts) listWaits() []condition.Condition {
-	if f.Restoring.Code != "" { // all that is down is down on purpose
-		return append([]condition.Condition{f.Restoring}, f.unheld()...)
+	if f.Restoring.Code != "" { // during a restore, the control plane is down on purpose
+		return append([]condition.Condition{f.Restoring}, f.leaseWaits()...)
 	}
-	if f.Plan.EndsCluster() { // it goes, however it is
-		return slices.Concat(f.unheld(), f.inTheWay(), f.changesToCome())
+	if f.Plan.EndsCluster() { // the health of a cluster that is being deleted does not matter
+		return slices.Concat(f.leaseWaits(), f.deletionWaits(), f.pendingChangeWaits())
 	}
-	return slices.Concat(f.unheld(), f.controlPlaneWaits(), f.listDrainWaits(), f.workers(), f.rolls(), f.upgradeSteps(), f.changesToCome())
+	return slices.Concat(f.leaseWaits(), f.controlPlaneWaits(), f.listDrainWaits(), f.workerWaits(), f.rolloutWaits(), f.upgradeWaits(), f.pendingChangeWaits())
 }
 
-// unheld reports that nothing can change, because no process can take the lease.
-func (f Facts) unheld() []condition.Condition {
+// leaseWaits returns a condition if the lease cannot be read. No process can take the lease then, so nothing can change.
+func (f Facts) leaseWaits() []condition.Condition {
 	if f.Holder.Unknown == "" {
 		return nil
 	}
-	return []condition.Condition{condition.Of(condition.LeaseUnseen, "why", f.Holder.Unknown)}
+	return []condition.Condition{condition.Of(condition.LeaseUnreadable, "why", f.Holder.Unknown)}
 }
 
-// inTheWay are the resources of others that block the deletion of the cluster.
-func (f Facts) inTheWay() (all []condition.Condition) {
+// deletionWaits returns a condition for each foreign resource that blocks the deletion of the cluster.
+func (f Facts) deletionWaits() (all []condition.Condition) {
 	for _, l := range f.State.Leftovers {
 		if l.InTheWay && !f.Plan.Empty() {
-			all = append(all, condition.Of(condition.LeftoversInTheWay, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
+			all = append(all, condition.Of(condition.DeletionBlocked, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
 		}
 	}
 	return all
 }
 
-// advice is what is known to be wrong with groups. What could not be observed is told once, for the whole control plane.
-func (f Facts) advice() []repair.Advice {
+// observedAdvice returns the repair advice, except for groups that could not be observed. Those are reported once, for the
+// whole control plane.
+func (f Facts) observedAdvice() []repair.Advice {
 	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.Unseen() })
 }
 
-// told reports that something was said of the group already.
-func (f Facts) told(group topology.Ref) bool {
-	return slices.ContainsFunc(f.advice(), func(a repair.Advice) bool { return a.Group == group })
+// hasAdvice reports whether the repair advice already covers the group.
+func (f Facts) hasAdvice(group topology.Ref) bool {
+	return slices.ContainsFunc(f.observedAdvice(), func(a repair.Advice) bool { return a.Group == group })
 }
 
-// controlPlaneWaits are the zones whose instance has not recovered and only needs time, and that some could not be observed.
+// controlPlaneWaits returns a condition for each control-plane node that is not ready and has no repair advice. Nodes that
+// could not be observed share one condition.
 func (f Facts) controlPlaneWaits() []condition.Condition {
 	if len(topology.ControlPlaneGroups(f.State.Topology)) == 0 {
 		return nil
@@ -65,9 +67,9 @@ func (f Facts) controlPlaneWaits() []condition.Condition {
 	var all []condition.Condition
 	for _, n := range f.Control.Value.Status.Nodes {
 		switch {
-		case n.Ready() || !f.there(n.Group) || f.told(n.Group): // one that is not there yet is a step to come
+		case n.Ready() || !f.existsInAWS(n.Group) || f.hasAdvice(n.Group): // a group that does not exist yet is reported as a pending change
 		case !n.Unseen():
-			all = append(all, f.recovering(n).On(n.Group))
+			all = append(all, f.describeRecovery(n).On(n.Group))
 		case !slices.ContainsFunc(all, condition.Condition.Unseen):
 			all = append(all, condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]))
 		}
@@ -75,7 +77,9 @@ func (f Facts) controlPlaneWaits() []condition.Condition {
 	return all
 }
 
-func (f Facts) recovering(n controlplane.Node) condition.Condition {
+// describeRecovery returns the condition of a control-plane node that is not ready: it is being replaced, has no instance, is
+// still starting, or is stuck.
+func (f Facts) describeRecovery(n controlplane.Node) condition.Condition {
 	limit := f.Cluster.Rolling[n.Group].RecoveryLimit()
 	missing := condition.Join(n.NotReady)
 	recovers := condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", "", "missing", missing)
@@ -90,121 +94,121 @@ func (f Facts) recovering(n controlplane.Node) condition.Condition {
 	return condition.Of(condition.ControlPlaneStuck, "zone", n.Zone, "missing", missing, "instance", n.Instance, "limit", limit).Begun(n.Launched)
 }
 
-func (f Facts) there(ref topology.Ref) bool {
-	_, there := f.State.Topology.Get(ref)
-	return there
+func (f Facts) existsInAWS(ref topology.Ref) bool {
+	_, exists := f.State.Topology.Get(ref)
+	return exists
 }
 
-// workers are the groups with fewer instances at work than their minimum.
-func (f Facts) workers() []condition.Condition {
+// workerWaits returns a condition for each worker group with fewer instances in service than its minimum.
+func (f Facts) workerWaits() []condition.Condition {
 	var all []condition.Condition
 	for _, g := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
-		if g.Role == topology.ControlPlane || !f.there(g.Ref()) || f.told(g.Ref()) {
+		if g.Role == topology.ControlPlane || !f.existsInAWS(g.Ref()) || f.hasAdvice(g.Ref()) {
 			continue
 		}
-		n := 0
+		inService := 0
 		newest := time.Time{}
 		for _, m := range f.State.Instances {
 			switch {
 			case m.Group != g.Ref() || m.Warm():
 			case m.InService():
-				n++
+				inService++
 			case m.Launched.After(newest):
 				newest = m.Launched
 			}
 		}
-		if n >= g.Min {
+		if inService >= g.Min {
 			continue
 		}
-		c := condition.Of(condition.GroupShort, "group", g.Name, "count", n, "least", g.Min).Begun(newest)
+		c := condition.Of(condition.GroupShort, "group", g.Name, "count", inService, "least", g.Min).Begun(newest)
 		if limit := f.Cluster.Rolling[g.Ref()].RecoveryLimit(); !newest.IsZero() && f.At.Before(newest.Add(limit)) {
-			c = condition.Of(condition.GroupStarts, "group", g.Name, "count", n, "least", g.Min).Lasting(newest, newest.Add(limit))
+			c = c.Lasting(newest, newest.Add(limit))
 		}
 		all = append(all, c.On(g.Ref()))
 	}
 	return all
 }
 
-// upgradeSteps say which minor version of Kubernetes the plan leads to, where the manifest's is further.
-func (f Facts) upgradeSteps() []condition.Condition {
+// upgradeWaits returns the current upgrade step, if the manifests ask for an upgrade across several Kubernetes minor versions.
+func (f Facts) upgradeWaits() []condition.Condition {
 	if f.Plan.UpgradeStep == nil {
 		return nil
 	}
 	return []condition.Condition{condition.Of(condition.UpgradeSteps, "step", f.Plan.UpgradeStep)}
 }
 
-// rolls tell how far the replacing of instances is, and what the gate says of the next control-plane node. Of a roll that
-// halted, the halt says all there is to say.
-func (f Facts) rolls() []condition.Condition {
+// rolloutWaits returns the progress of the rollout, with the quorum gate's verdict on the next control-plane node. It returns
+// nothing for a halted rollout, which the halt's own condition describes.
+func (f Facts) rolloutWaits() []condition.Condition {
 	if f.Halted {
 		return nil
 	}
 	var all []condition.Condition
-	for _, of := range []struct {
-		what    string
-		control bool
+	for _, part := range []struct {
+		what           string
+		isControlPlane bool
 	}{{"control plane", true}, {"workers", false}} {
-		done, total := f.progress(of.control)
+		done, total := f.countUpdatedInstances(part.isControlPlane)
 		if done == total {
 			continue
 		}
 		gate := ""
-		no := condition.Condition{}
-		if of.control {
-			gate, no = f.gate()
+		refusal := condition.Condition{}
+		if part.isControlPlane {
+			gate, refusal = f.describeGate()
 		}
-		c := condition.Of(condition.RollProgress, "what", of.what, "done", done, "total", total, "gate", gate)
-		if no.Code != "" { // time does not open it: the reason says who can
-			c = no.Prefix(c.String())
+		c := condition.Of(condition.RollProgress, "what", part.what, "done", done, "total", total, "gate", gate)
+		if refusal.Code != "" { // waiting will not open the gate, and the refusal says who must act
+			c = refusal.Prefix(c.String())
 		}
 		all = append(all, c)
 	}
 	return all
 }
 
-// progress counts the instances of the control-plane nodes, or of all others.
-func (f Facts) progress(control bool) (done, total int) {
+// countUpdatedInstances counts the up-to-date instances and all instances, either of the control plane or of all other groups.
+func (f Facts) countUpdatedInstances(controlPlane bool) (done, total int) {
 	for _, g := range topology.Of[topology.AutoScalingGroup](f.Cluster.Topology) {
-		if (g.Role == topology.ControlPlane) != control || !f.there(g.Ref()) {
+		if (g.Role == topology.ControlPlane) != controlPlane || !f.existsInAWS(g.Ref()) {
 			continue
 		}
 		change := f.Plan.Change(g.Ref())
-		seen := 0
+		members := 0
 		for _, m := range topology.Members(g.Ref(), f.State.Instances) {
-			seen++
+			members++
 			if !slices.ContainsFunc(change.Old, func(o diff.OldInstance) bool { return o.ID == m.ID }) {
 				done++
 			}
 		}
 		if change.Effect == diff.Roll {
-			total += max(seen, g.Min)
+			total += max(members, g.Min)
 		} else {
-			total += seen // what else is short of instances is told apart
+			total += members // missing instances of a group that is not rolling are reported separately
 		}
 	}
 	return done, total
 }
 
-// gate is what the gate says of the control-plane instance that the plan replaces next. What it refuses comes with the
-// reason, and without it in the text.
-func (f Facts) gate() (text string, no condition.Condition) {
+// describeGate returns the quorum gate's verdict on the control-plane node that the plan replaces next, as a suffix for a
+// message. If the gate refuses, the reason is returned as refusal and is not part of the text.
+func (f Facts) describeGate() (text string, refusal condition.Condition) {
 	next := slices.IndexFunc(f.Steps, func(s order.Step) bool { return s.Zone != "" && len(s.Change.Old) > 0 })
 	if next < 0 || f.Control.Unknown != "" {
-		return "", no
+		return "", refusal
 	}
 	verdict := f.Control.Value.Status.MayGo(f.Steps[next].Change.Ref)
 	zone := f.Steps[next].Zone
 	switch verdict.Answer {
 	case quorum.Proceed:
-		return "; it is safe to replace " + zone, no
+		return "; it is safe to replace " + zone, refusal
 	case quorum.Refuse:
 		return "; cannot replace " + zone + ": ", verdict.Reason
 	case quorum.Wait:
 	}
-	return fmt.Sprintf("; cannot replace %s yet: %s", zone, verdict.Reason), no
+	return fmt.Sprintf("; cannot replace %s yet: %s", zone, verdict.Reason), refusal
 }
 
-// describeSteps names the steps that are to be taken, without those that a halt holds back; empty if there are none.
+// describeSteps summarizes the pending steps, except for rollouts that a halt blocks. It returns "" if there are none.
 func (f Facts) describeSteps() string {
 	steps := f.Steps
 	if f.Halted {
@@ -219,8 +223,9 @@ func (f Facts) describeSteps() string {
 	return fmt.Sprintf("%d changes are to be made, first %s", len(steps), steps[0].Change.Ref)
 }
 
-// changesToCome says which process makes the changes. If there is none, see [Facts.unattended].
-func (f Facts) changesToCome() []condition.Condition {
+// pendingChangeWaits returns a condition that says which process will apply the pending changes. If no process will, see
+// [Facts.unattendedReason].
+func (f Facts) pendingChangeWaits() []condition.Condition {
 	switch changes := f.describeSteps(); {
 	case changes == "", f.Cluster.Policy.Paused != "", f.Unconfirmed.Code != "":
 	case f.Holder.Value.Text != "":

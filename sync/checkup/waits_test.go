@@ -93,7 +93,7 @@ func draining(change func(*Drain)) func(*Facts) {
 // waitsOf is all that a status is told to wait for.
 func waitsOf(f Facts) []condition.Condition {
 	all := f.expectedReport().Waits()
-	if why := f.unattended(); why.Code != "" && len(all) == 0 {
+	if why := f.unattendedReason(); why.Code != "" && len(all) == 0 {
 		return []condition.Condition{why}
 	}
 	return all
@@ -117,8 +117,8 @@ func TestWorkThatNoProcessDoesIsNotInProgress(t *testing.T) {
 	} {
 		f := calm(t)
 		f.toRoll("nodes")
-		if c.happens(&f); f.unattended().Code != c.want {
-			t.Errorf("%s: got %q, want %q", name, f.unattended().Code, c.want)
+		if c.happens(&f); f.unattendedReason().Code != c.want {
+			t.Errorf("%s: got %q, want %q", name, f.unattendedReason().Code, c.want)
 		}
 	}
 }
@@ -201,12 +201,12 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}
 		}, []shownWait{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
 		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []shownWait{
-			{What: "the drain of node node-1 was postponed, because pods could not be evicted; other nodes go first", Who: condition.Service},
+			{What: "the drain of node node-1 is postponed, and other nodes go first: pods could not be evicted", Who: condition.Service},
 		}},
 		"workers that start": {func(f *Facts) {
 			f.State.Instances[3].Lifecycle, f.State.Instances[3].Launched = "Pending", moment.Add(-time.Minute)
 		}, []shownWait{
-			{What: "nodes has 1 of at least 2 instances in service", Since: moment.Add(-time.Minute), Until: moment.Add(14 * time.Minute), Who: condition.AWS},
+			{What: "nodes has 1 of at least 2 instances in service", Since: moment.Add(-time.Minute), Until: moment.Add(14 * time.Minute), Who: condition.AWS, Action: "see the group's recent activity: quorate check"},
 		}},
 		"workers that do not": {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, []shownWait{
 			{What: "nodes has 1 of at least 2 instances in service", Who: condition.AWS, Action: "see the group's recent activity: quorate check"},
@@ -280,11 +280,11 @@ func (fakeKubernetes) Owners(_ context.Context, pods []string) ([]string, error)
 
 func TestDrainsAreGatheredWithTheirOwners(t *testing.T) {
 	planned := reconcile.Planned{State: calm(t).State}
-	got := Sources{Kubernetes: fakeKubernetes{}}.drains(t.Context(), planned)
+	got := Sources{Kubernetes: fakeKubernetes{}}.gatherDrains(t.Context(), planned)
 	if len(got) != 1 || got[0].Node.Name != "one" || got[0].Group != ref("nodes") || !slices.Equal(got[0].Owners, []string{"Deployment/one"}) {
 		t.Errorf("drains: %+v", got)
 	}
-	if got = (Sources{Kubernetes: fakeKubernetes{errors.New("it is down")}}).drains(t.Context(), planned); got[0].Unseen != "it is down" {
+	if got = (Sources{Kubernetes: fakeKubernetes{errors.New("it is down")}}).gatherDrains(t.Context(), planned); got[0].Unseen != "it is down" {
 		t.Errorf("drains: %+v", got)
 	}
 }
@@ -292,7 +292,7 @@ func TestDrainsAreGatheredWithTheirOwners(t *testing.T) {
 func TestWhatDrainsIsMissedOnlyWhereKubernetesCouldTell(t *testing.T) {
 	f := calm(t)
 	f.Drains = []Drain{{Unseen: "no route to host"}}
-	unseen := func(c condition.Condition) bool { return c.Code == condition.DrainsUnseen }
+	unseen := func(c condition.Condition) bool { return c.Code == condition.DrainNotObserved }
 	if all := waitsOf(f); !slices.ContainsFunc(all, unseen) {
 		t.Errorf("nobody says that Kubernetes does not answer: %v", all)
 	}

@@ -13,35 +13,36 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Standbys report, and the leader reads their reports, twice in a lease time: a round is 10 s by default.
+// Standbys write their reports, and the leader reads them, once per round. A round is half a lease time: 10 s by default.
 const (
 	roundsPerLease = 2
-	// roundsToResign is how often in a row a standby must be better. It rides out an outage that ends for the standby a
-	// moment before it does for the leader.
+	// roundsToResign is the number of consecutive rounds in which a standby must be healthier before the leader resigns. It rides
+	// out an outage that ends a moment earlier for the standby than for the leader.
 	roundsToResign = 3
-	// roundsWithoutStore is how long the leader may be unable to use its store, three lease times. Until then it posts
-	// the error, which no other service could if S3 is down for all.
+	// roundsWithoutStore is how long the leader may be unable to use its state store: three lease times. Until then it keeps
+	// posting the error, which no other service could do if S3 is down for all of them.
 	roundsWithoutStore = 6
-	// roundsAlone is how often a leader without a standby and without trouble checks for one: every 30 s.
-	roundsAlone = 3
-	// standbysFile is in the state folder, so that writing it proves the permission for the other documents.
+	// roundsPerQuietCheck is how often a leader with no standby and no errors checks for a standby: every 30 s by default.
+	roundsPerQuietCheck = 3
+	// standbysFile is in the state folder, so that writing it proves that a standby may also write the other documents.
 	standbysFile = "standbys.json"
 )
 
-// A Check tests what a service needs in order to work. It maps the name of each need, such as "repository", to an error,
-// or to nil if the need is met. Names must mean the same in all services.
+// A Check tests the dependencies that a service needs in order to work. It maps the name of each dependency, such as
+// "repository", to an error, or to nil if the dependency works. Names must mean the same in all services.
 type Check func(context.Context) map[string]error
 
-// standbyReport lists the needs that are met on a standby. The leader deletes what it has read, so a report is fresh
-// without any clock.
+// standbyReport lists the dependencies that work on a standby. The leader deletes the reports that it has read, so every report
+// is fresh without comparing clocks.
 type standbyReport struct {
 	Holder lease.Holder `json:"holder"`
 	Passed []string     `json:"passed"`
 }
 
-// betterThan reports that the standby meets every need that the leader does, and one that fails there. Since this is a
-// strict order, leadership cannot move in a circle, and an outage that affects all services moves nothing.
-func (r standbyReport) betterThan(leader map[string]error) (reason error) {
+// findAdvantage returns a reason to hand over if the standby is strictly healthier than the leader, and nil otherwise. That is
+// the case if every dependency that works for the leader works for the standby, and at least one more does. Because this is a
+// strict order, leadership cannot move in a circle, and an outage that affects all services causes no failover.
+func (r standbyReport) findAdvantage(leader map[string]error) (reason error) {
 	for _, name := range slices.Sorted(maps.Keys(leader)) {
 		switch err, passed := leader[name], slices.Contains(r.Passed, name); {
 		case err == nil && !passed:
@@ -53,18 +54,19 @@ func (r standbyReport) betterThan(leader map[string]error) (reason error) {
 	return reason
 }
 
-func (e *Elector) round() time.Duration { return e.cfg.LeaseTime / roundsPerLease }
+func (e *Elector) roundDuration() time.Duration { return e.cfg.LeaseTime / roundsPerLease }
 
-// reportAsStandby tells the leader what this service could do, until ctx ends.
+// reportAsStandby runs the check once per round and writes the result for the leader, until ctx ends. While a check fails, this
+// service also waits a round before it takes a free lease.
 func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check Check) {
-	for ok := true; ok; ok = sleep(ctx, e.round()) {
+	for ok := true; ok; ok = sleep(ctx, e.roundDuration()) {
 		report := standbyReport{Holder: e.cfg.Identity}
-		handicap := time.Duration(0)
+		delay := time.Duration(0)
 		for name, err := range check(ctx) {
 			if err == nil {
 				report.Passed = append(report.Passed, name)
 			} else {
-				handicap = e.round()
+				delay = e.roundDuration()
 			}
 		}
 		if ctx.Err() != nil {
@@ -72,7 +74,7 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check
 		}
 		slices.Sort(report.Passed)
 		e.mu.Lock()
-		e.handicap = handicap
+		e.acquireDelay = delay
 		e.mu.Unlock()
 		err := state.Update(ctx, store, standbysFile, func(all *map[string]standbyReport) error {
 			if *all == nil {
@@ -87,30 +89,30 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check
 	}
 }
 
-// yield lets healthier services take a free lease first.
-func (e *Elector) yield(ctx context.Context, _ lease.Record) error {
+// delayAcquire waits for acquireDelay, so that healthier services can take a free lease first.
+func (e *Elector) delayAcquire(ctx context.Context, _ lease.Record) error {
 	e.mu.Lock()
-	handicap := e.handicap
+	delay := e.acquireDelay
 	e.mu.Unlock()
-	sleep(ctx, handicap)
+	sleep(ctx, delay)
 	return ctx.Err()
 }
 
-// Monitor resigns, in the background, if the state store stays unusable or a standby could do what this service cannot.
-// The check runs only while there is a standby.
+// Monitor starts watching the term in the background. It resigns if the state store stays unusable, or if a standby is healthier
+// than this service. check runs only while there is a standby.
 func (t *Term) Monitor(check Check) {
 	if t.lease == nil {
 		return
 	}
 	t.watchers.Go(func() {
-		m := monitor{term: t, check: check, sinceStandby: roundsWithoutStore}
-		for round := 0; sleep(t.Context, t.elector.round()); round++ {
-			if round%roundsAlone != 0 && m.isQuiet() {
+		m := monitor{term: t, check: check, roundsSinceStandby: roundsWithoutStore}
+		for round := 0; sleep(t.Context, t.elector.roundDuration()); round++ {
+			if round%roundsPerQuietCheck != 0 && m.isQuiet() {
 				continue
 			}
-			if reason := m.evaluate(t.Context); reason != nil && t.Context.Err() == nil {
+			if reason := m.runRound(t.Context); reason != nil && t.Context.Err() == nil {
 				t.elector.mu.Lock()
-				t.elector.sawLeader = m.hasStandby() // then it stays silent if it cannot read who took over
+				t.elector.sawLeader = m.hasStandby() // if so, post nothing while the new leader is unknown
 				t.elector.mu.Unlock()
 				t.Resign(reason)
 			}
@@ -118,67 +120,83 @@ func (t *Term) Monitor(check Check) {
 	})
 }
 
-// monitor counts rounds.
+// monitor decides, round by round, whether the leader should resign.
 type monitor struct {
 	term  *Term
 	check Check
-	// sinceStandby stops counting while the store is unusable.
-	sinceStandby, withoutStore, outdone int
+	// roundsSinceStandby counts the rounds since a standby last reported. It does not advance while reports cannot be read.
+	roundsSinceStandby int
+	// storeFailures counts the consecutive rounds in which the state store was unusable.
+	storeFailures int
+	// roundsOutperformed counts the consecutive rounds in which a standby reported that it is healthier.
+	roundsOutperformed int
 }
 
-func (m *monitor) hasStandby() bool { return m.sinceStandby < roundsWithoutStore }
+// hasStandby reports whether a standby has reported recently.
+func (m *monitor) hasStandby() bool { return m.roundsSinceStandby < roundsWithoutStore }
 
-// isQuiet reports that there is no standby, and no sign of trouble with the store.
+// isQuiet reports whether there is no standby and no sign of trouble with the state store.
 func (m *monitor) isQuiet() bool {
-	return !m.hasStandby() && m.withoutStore == 0 && m.term.State.Err() == nil && time.Now().Before(m.term.lease.Until())
+	if m.hasStandby() || m.storeFailures > 0 {
+		return false
+	}
+	return m.term.State.Err() == nil && time.Now().Before(m.term.lease.Until())
 }
 
-// evaluate runs one round, and returns the reason to resign, if any.
-func (m *monitor) evaluate(ctx context.Context) error {
+// runRound reads the standbys' reports and checks the state store. It returns the reason to resign, or nil to keep leading.
+func (m *monitor) runRound(ctx context.Context) error {
 	reports, err := m.takeReports(ctx)
 	if len(reports) > 0 {
-		m.sinceStandby = 0
+		m.roundsSinceStandby = 0
 	} else if err == nil {
-		m.sinceStandby++
+		m.roundsSinceStandby++
 	}
 	saveErr := m.term.State.Err()
 	if errors.Is(saveErr, state.ErrDeposed) {
 		return saveErr
 	}
 	if err = cmp.Or(err, saveErr); err != nil {
-		if m.withoutStore == 0 && ctx.Err() == nil {
-			m.term.elector.cfg.Log.Warn("cannot use the state store", "error", err)
-		}
-		// A lease that is still renewed would block a standby for ever. One that is not has nothing to hand over.
-		renewed := time.Now().Before(m.term.lease.Until())
-		if m.withoutStore++; m.withoutStore >= roundsWithoutStore && (renewed || m.hasStandby()) {
-			return fmt.Errorf("the state store cannot be used: %w", err)
-		}
-		return nil
+		return m.recordStoreFailure(ctx, err)
 	}
-	m.withoutStore = 0
+	m.storeFailures = 0
 	if !m.hasStandby() {
-		m.outdone = 0
+		m.roundsOutperformed = 0
 	}
 	if len(reports) == 0 {
 		return nil
 	}
 	own := m.check(ctx)
 	for _, report := range reports {
-		if reason := report.betterThan(own); reason != nil {
-			if m.outdone++; m.outdone < roundsToResign {
+		if reason := report.findAdvantage(own); reason != nil {
+			m.roundsOutperformed++
+			if m.roundsOutperformed < roundsToResign {
 				return nil
 			}
 			return reason
 		}
 	}
-	m.outdone = 0
+	m.roundsOutperformed = 0
 	return nil
 }
 
+// recordStoreFailure counts a round in which the state store was unusable. It returns the reason to resign, or nil to keep leading.
+func (m *monitor) recordStoreFailure(ctx context.Context, err error) error {
+	if m.storeFailures == 0 && ctx.Err() == nil {
+		m.term.elector.cfg.Log.Warn("cannot use the state store", "error", err)
+	}
+	// A lease that is still being renewed would block a standby forever. With an expired lease there is nothing to hand over.
+	renewed := time.Now().Before(m.term.lease.Until())
+	m.storeFailures++
+	if m.storeFailures >= roundsWithoutStore && (renewed || m.hasStandby()) {
+		return fmt.Errorf("the state store cannot be used: %w", err)
+	}
+	return nil
+}
+
+// takeReports reads and deletes the reports of the standbys. It leaves out a report that this service wrote before it led.
 func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyReport, err error) {
 	e := m.term.elector
-	ctx, cancel := context.WithTimeout(ctx, e.round())
+	ctx, cancel := context.WithTimeout(ctx, e.roundDuration())
 	defer cancel()
 	err = state.Update(ctx, m.term.store, standbysFile, func(all *map[string]standbyReport) error {
 		reports = maps.Clone(*all)
@@ -189,7 +207,7 @@ func (m *monitor) takeReports(ctx context.Context) (reports map[string]standbyRe
 	return reports, err
 }
 
-// sleep is false if ctx ended first.
+// sleep waits for d. It returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -1,8 +1,8 @@
-// Package leader answers: which of several services on the same repositories does the work?
+// Package leader elects one active service among the replicas that watch the same repositories.
 //
-// The services compete for one lease in S3, beside a state store of their clusters. The holder reconciles and posts
-// statuses; the others stand by and forward HTTP requests to it. This has nothing to do with etcd's leader. Start with
-// [Elector.Await]; failover.go says when a leader resigns.
+// The services compete for one lease in S3, next to a state store of their clusters. The holder reconciles and posts statuses.
+// The others are standbys, and forward HTTP requests to it. This is unrelated to etcd's leader. Start with [Elector.Await];
+// failover.go decides when a leader resigns.
 package leader
 
 import (
@@ -21,10 +21,11 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
-// Config is what an [Elector] needs. All fields are required.
+// Config configures an [Elector]. All fields are required.
 type Config struct {
-	// Identity names this process in the lease. WebAddress and WebhookAddress are where it listens; empty for nowhere.
-	Identity                   lease.Holder
+	// Identity names this process in the lease.
+	Identity lease.Holder
+	// WebAddress and WebhookAddress are where this process listens; empty if it does not.
 	WebAddress, WebhookAddress string
 	LeaseTime                  time.Duration
 	Now                        func() time.Time
@@ -32,16 +33,17 @@ type Config struct {
 	StateDir string
 	// Open opens the .quorate folder of a state store.
 	Open func(context.Context, Location) (kopsstore.Notes, error)
-	// OnStandby is called while another service leads. The reason is why this one is not ready; empty if it is.
+	// OnStandby is called while another service leads. reason says why this service is not ready; it is empty if it is ready.
 	OnStandby func(reason string)
 	Log       *slog.Logger
 }
 
-// A Candidacy is what a service wants to lead.
+// A Candidacy describes the election that a service takes part in.
 type Candidacy struct {
 	// Source identifies the repositories. Services with the same source share one lease.
 	Source string
-	// Locations finds the state stores of their clusters, by [Location.Store]. With an error it returns those it found.
+	// Locations finds the state stores of the repositories' clusters, by [Location.Store]. It returns the ones that it found even
+	// with an error.
 	Locations func(context.Context) (map[string]Location, error)
 	// Check is run while this service is a standby.
 	Check Check
@@ -50,37 +52,39 @@ type Candidacy struct {
 // An Elector takes part in the election for one service. It is safe for concurrent use.
 type Elector struct {
 	cfg Config
-	// id tells this service from other standbys.
+	// id distinguishes this service from other standbys.
 	id string
 	// Web and Webhooks serve the two listening addresses.
 	Web, Webhooks Proxy
 
 	candidacy Candidacy
-	// location is where the lease is, and notes is that folder.
+	// location is the state store that has the lease, and notes is its .quorate folder.
 	location Location
 	notes    kopsstore.Notes
-	// announced are the other state stores that point to the location.
+	// announced is the set of other state stores to which the location has been written in this term.
 	announced sync.Map
 
-	acquiring sync.Mutex
+	// acquireMu serializes the calls of IsActive.
+	acquireMu sync.Mutex
 
 	mu sync.Mutex
-	// held is nil in a term whose leader is unknown, and unknown says why. The service may then post, but change nothing.
-	held    *lease.Lease
-	unknown error
-	// next is a lease that was won during such a term.
-	next *lease.Lease
-	// sawLeader keeps this service silent when the lease cannot be read, because another one may still lead.
+	// currentLease is nil in a term whose leader is unknown, and leaderErr then says why. In such a term the service may post
+	// statuses, but must not change anything.
+	currentLease *lease.Lease
+	leaderErr    error
+	// nextLease is a lease that was won while the leader was unknown. The next term starts with it.
+	nextLease *lease.Lease
+	// sawLeader is set if another service may still lead. This service then posts nothing while the lease cannot be read.
 	sawLeader bool
 	deposed   bool
-	// handicap is how long this service leaves a free lease to others, because a check failed or it resigned.
-	handicap time.Duration
-	// logged is the last standby reason in the log.
-	logged  string
-	endTerm context.CancelFunc
+	// acquireDelay is how long this service leaves a free lease to others, because a check failed or because it resigned.
+	acquireDelay time.Duration
+	// lastLoggedKey identifies the last standby reason that was logged.
+	lastLoggedKey string
+	endTerm       context.CancelFunc
 }
 
-// New makes an Elector. It makes no network call.
+// New returns an Elector. It makes no network call.
 func New(cfg Config) *Elector {
 	return &Elector{cfg: cfg, id: rand.Text(), Web: Proxy{secret: rand.Text()}}
 }
@@ -92,19 +96,19 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 	e.mu.Lock()
 	e.candidacy = c
 	e.deposed = false
-	e.unknown = nil
-	e.logged = ""
+	e.leaderErr = nil
+	e.lastLoggedKey = ""
 	e.mu.Unlock()
 	var reporter sync.WaitGroup
 	reporting, stopReporting := context.WithCancel(ctx)
 	stop := func() { stopReporting(); reporter.Wait() }
 	defer stop()
 	startReporting := sync.OnceFunc(func() {
-		store := e.store()
+		store := e.newStateStore()
 		reporter.Go(func() { e.reportAsStandby(reporting, store, c.Check) })
 	})
 	for ctx.Err() == nil {
-		held, err := e.acquire(ctx, e.onWait)
+		held, err := e.acquireLease(ctx, e.onWait)
 		if held != nil {
 			stop()
 			return e.startTerm(ctx, held)
@@ -127,13 +131,14 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 			sleep(ctx, e.cfg.LeaseTime/10)
 		}
 	}
-	if e.next != nil {
-		_ = e.next.Release(ctx) // one that cannot be released expires
+	if e.nextLease != nil {
+		_ = e.nextLease.Release(ctx) // a lease that cannot be released expires
 	}
 	return nil
 }
 
-// onWait reports whose lease blocks this service, and for how long at most if its holder is dead.
+// onWait reports the lease that blocks this service, and when it expires if its holder is dead. It does nothing once a live
+// leader has been seen.
 func (e *Elector) onWait(held lease.Record, end time.Time) {
 	if e.sawLeader {
 		return
@@ -143,28 +148,29 @@ func (e *Elector) onWait(held lease.Record, end time.Time) {
 	e.cfg.OnStandby(reason)
 }
 
-// logStandby logs once for each holder or error code.
+// logStandby logs why this service is a standby, unless key is the same as last time. key identifies the holder or the error.
 func (e *Elector) logStandby(key, reason string) {
-	if key != e.logged {
+	if key != e.lastLoggedKey {
 		e.cfg.Log.Info("standing by", "reason", reason)
-		e.logged = key
+		e.lastLoggedKey = key
 	}
 }
 
-// acquire takes the leader's lease if it is free.
-func (e *Elector) acquire(ctx context.Context, onWait func(lease.Record, time.Time)) (*lease.Lease, error) {
-	if won := e.next; won != nil {
-		e.next = nil
+// acquireLease returns nextLease if there is one, and otherwise tries to take the leader's lease.
+func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, time.Time)) (*lease.Lease, error) {
+	if won := e.nextLease; won != nil {
+		e.nextLease = nil
 		return won, nil
 	}
 	var err error
-	if e.notes, err = e.locate(ctx); err != nil {
+	if e.notes, err = e.openLeaseFolder(ctx); err != nil {
 		return nil, err
 	}
-	by := e.cfg.Identity
-	by.Secret = e.Web.secret
-	by.Web, by.Webhooks = advertisedAddress(ctx, e.cfg.WebAddress), advertisedAddress(ctx, e.cfg.WebhookAddress)
-	claim := lease.Claim{Of: "the leader", Holder: by, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait, Admit: e.yield}
+	holder := e.cfg.Identity
+	holder.Secret = e.Web.secret
+	holder.Web = advertisedAddress(ctx, e.cfg.WebAddress)
+	holder.Webhooks = advertisedAddress(ctx, e.cfg.WebhookAddress)
+	claim := lease.Claim{Of: "the leader", Holder: holder, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait, Admit: e.delayAcquire}
 	return lease.Take(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
 }
 
@@ -173,46 +179,49 @@ func (e *Elector) stepDown(next *lease.Lease) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.deposed = true
-	e.next = next
+	e.nextLease = next
 	e.sawLeader = next == nil
 	e.endTerm()
 }
 
-// Active reports whether this service may poll and post. While the leader is unknown, it tries for the lease again.
+// Active reports whether this service may poll Git and post statuses. While the leader is unknown, each call tries to acquire the
+// lease again, and ends the term if the leader has become known.
 func (e *Elector) Active(ctx context.Context) bool {
-	e.acquiring.Lock()
-	defer e.acquiring.Unlock()
+	e.acquireMu.Lock()
+	defer e.acquireMu.Unlock()
 	if e.Deposed(ctx) {
 		return false
 	}
 	if _, err := e.Lease(); err == nil {
 		return ctx.Err() == nil
 	}
-	won, err := e.acquire(ctx, nil)
+	won, err := e.acquireLease(ctx, nil)
 	if won != nil || errors.Is(err, lease.ErrHeld) {
 		e.stepDown(won)
 		return false
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unknown = err
+	e.leaderErr = err
 	return ctx.Err() == nil
 }
 
-// Lease is the lease under which this service leads. The error is a [condition.FailureError] that says why there is none.
+// Lease returns the lease under which this service leads. If there is none, the error is a [condition.FailureError] that says
+// why.
 func (e *Elector) Lease() (*lease.Lease, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.held == nil {
-		return nil, condition.Fail(apply.ReasonOf(cmp.Or(e.unknown, errNoStore)).Prefix("it is unknown which service leads: "))
+	if e.currentLease == nil {
+		return nil, condition.Fail(apply.ReasonOf(cmp.Or(e.leaderErr, errNoStore)).Prefix("it is unknown which service leads: "))
 	}
-	return e.held, nil
+	return e.currentLease, nil
 }
 
-// Deposed reports that another service has taken over, so that this one must not post or notify any more.
+// Deposed reports whether another service has taken over, in which case this one must not post or notify any more. If the lease
+// was not renewed in time, it blocks until the next renewal has succeeded or failed.
 func (e *Elector) Deposed(ctx context.Context) bool {
 	e.mu.Lock()
-	held := e.held
+	held := e.currentLease
 	deposed := e.deposed
 	e.mu.Unlock()
 	if held == nil || deposed {

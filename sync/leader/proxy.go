@@ -17,21 +17,22 @@ import (
 // A Proxy serves one listening address. On a standby it forwards requests to the leader, so that no client has to know
 // which service leads.
 type Proxy struct {
-	mu  sync.RWMutex
-	own http.Handler
-	// leader is the address of the one that leads; empty if it is this service, or cannot be reached.
+	mu           sync.RWMutex
+	localHandler http.Handler
+	// leader is the leader's address. It is empty if this service leads, or if the leader cannot be reached.
 	leader string
 	// secret authenticates requests forwarded to this service, and leaderSecret those that it forwards to the leader.
 	secret, leaderSecret string
 }
 
-// SetHandler sets what this service answers itself.
+// SetHandler sets the handler for the requests that this service answers itself.
 func (f *Proxy) SetHandler(own http.Handler) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.own = own
+	f.localHandler = own
 }
 
+// forwardTo sets the address and the secret of the leader. An empty address stops the forwarding.
 func (f *Proxy) forwardTo(leader, secret string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -39,35 +40,36 @@ func (f *Proxy) forwardTo(leader, secret string) {
 	f.leaderSecret = secret
 }
 
-// localPaths are the pages that are about this process, leader or not.
+// localPaths are never forwarded, because they describe this process, whether or not it leads.
 var localPaths = []string{"/healthz", "/readyz", "/metrics"}
 
-// forwardedHeader marks what another service has forwarded, so that it is not forwarded again. With the leader's secret, it was asked from
-// that service's own host, and counts as asked from the leader's.
+// forwardedHeader marks a forwarded request, so that it is not forwarded again. If its value is the leader's secret, the request
+// came from the standby's loopback address, and the leader treats it as coming from its own.
 const forwardedHeader = "X-Quorate-Forwarded"
 
+// ServeHTTP forwards a request to the leader if another service leads, and otherwise answers it.
 func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.RLock()
-	own := f.own
+	own := f.localHandler
 	leader := f.leader
-	mark := "yes"
+	headerValue := "yes"
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && from.Addr().Unmap().IsLoopback() && f.leaderSecret != "" {
-		mark = f.leaderSecret
+		headerValue = f.leaderSecret
 	}
 	f.mu.RUnlock()
 	if f.secret != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get(forwardedHeader)), []byte(f.secret)) == 1 {
 		r.RemoteAddr = "127.0.0.1:0"
 	}
-	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // it is told for as long as it listens
+	if r.Method == http.MethodGet && r.ContentLength == 0 && r.Header.Get("Accept") == "text/event-stream" { // an event stream stays open
 		conn := http.NewResponseController(w)
-		_ = errors.Join(conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})) // or it has to ask again
+		_ = errors.Join(conn.SetReadDeadline(time.Time{}), conn.SetWriteDeadline(time.Time{})) // after an error, the client must reconnect
 	}
 	switch {
 	case leader != "" && r.Header.Get(forwardedHeader) == "" && !slices.Contains(localPaths, r.URL.Path):
 		(&httputil.ReverseProxy{Transport: directTransport, Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: leader})
 			p.Out.Host = p.In.Host
-			p.Out.Header.Set(forwardedHeader, mark)
+			p.Out.Header.Set(forwardedHeader, headerValue)
 		}}).ServeHTTP(w, r)
 	case own != nil:
 		own.ServeHTTP(w, r)
@@ -76,7 +78,7 @@ func (f *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// advertisedAddress is where other hosts find what is listened to at an address; empty if they cannot.
+// advertisedAddress returns the address at which other hosts can reach a listener, or "" if they cannot.
 func advertisedAddress(ctx context.Context, listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil || port == "0" {
@@ -84,7 +86,7 @@ func advertisedAddress(ctx context.Context, listen string) string {
 	}
 	ip, err := netip.ParseAddr(host)
 	if host == "" || err == nil && ip.IsUnspecified() {
-		// That of the way out; nothing is sent.
+		// Find the local IP address of the default route. Dialing UDP sends no packet.
 		conn, err := (&net.Dialer{}).DialContext(ctx, "udp", "192.0.2.1:9")
 		if err != nil {
 			return ""

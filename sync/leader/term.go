@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Term is the time in which this service works. The caller must call [Term.End] when it has stopped.
+// A Term is a period in which this service is the active one. The caller must call [Term.End] when it has stopped working.
 type Term struct {
-	// Context ends when this service must stop working: it was deposed, or it resigns.
+	// Context ends when this service must stop working, because it has lost the lease or has resigned.
 	Context context.Context
-	// State holds the service's documents. While the leader is unknown they are only cached.
+	// State holds the service's documents. While the leader is unknown, they are only cached locally.
 	State *state.Session
 
 	elector *Elector
@@ -25,7 +25,7 @@ type Term struct {
 	watchers sync.WaitGroup
 }
 
-// startUnknownTerm lets the service report why no leader can be elected.
+// startUnknownTerm starts a term without a lease, in which the service can only report why no leader can be elected.
 func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 	cfg := state.SessionConfig{CacheDir: e.cfg.StateDir, Log: e.cfg.Log}
 	if !errors.Is(why, errNoStore) { // the first cluster of a repository can be approved before there is a store
@@ -35,23 +35,24 @@ func (e *Elector) startUnknownTerm(ctx context.Context, why error) *Term {
 	t.Context, t.cancel = context.WithCancel(ctx)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.unknown = why
+	e.leaderErr = why
 	e.endTerm = t.cancel
 	return t
 }
 
+// startTerm starts a term with the lease that this service has won. The term ends if the lease is lost.
 func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
-	t := &Term{elector: e, lease: held, store: e.store()}
+	t := &Term{elector: e, lease: held, store: e.newStateStore()}
 	t.State = state.NewSession(ctx, state.SessionConfig{
 		CacheDir: e.cfg.StateDir, Store: t.store, Term: held.ID(), Deadline: held.Until, Seed: held.Before().ID == "", Log: e.cfg.Log,
 	})
 	t.Context, t.cancel = context.WithCancel(ctx)
 	e.announced.Clear()
 	e.mu.Lock()
-	e.held = held
+	e.currentLease = held
 	e.endTerm = t.cancel
 	e.sawLeader = false
-	e.handicap = 0
+	e.acquireDelay = 0
 	e.mu.Unlock()
 	e.Web.forwardTo("", "")
 	e.Webhooks.forwardTo("", "")
@@ -78,7 +79,7 @@ func (t *Term) Resign(reason error) {
 	e.cfg.Log.Error("resigning", "reason", reason)
 	e.cfg.OnStandby("it resigned because it cannot work")
 	e.mu.Lock()
-	e.handicap = e.cfg.LeaseTime
+	e.acquireDelay = e.cfg.LeaseTime
 	e.mu.Unlock()
 	t.cancel()
 }
@@ -93,7 +94,7 @@ func (t *Term) End(ctx context.Context) {
 		return
 	}
 	e.mu.Lock()
-	e.held = nil
+	e.currentLease = nil
 	e.mu.Unlock()
 	if err := t.lease.Release(ctx); err != nil {
 		e.cfg.Log.Warn("the next leader waits until the lease of this one ends", "error", err)

@@ -1,7 +1,7 @@
-// Package queue answers: which cluster gets a worker next?
+// Package queue runs jobs on a bounded number of workers, in order of priority.
 //
-// A [Queue] is client-go's work queue with priorities. Start with [Queue.Add]. A job that waits for a cluster which does not answer
-// gives up its worker through [Blocking].
+// A [Queue] is client-go's work queue with priorities. Start with [Queue.Add]. A job that waits for an unresponsive cluster gives
+// up its worker through [BeginBlockingCall].
 package queue
 
 import (
@@ -13,10 +13,10 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// A Priority orders jobs. Those of one priority run in the order in which they were added.
+// A Priority orders jobs. Jobs of the same priority run in the order in which they were added.
 type Priority int
 
-// The priorities, from the highest down.
+// The numPriorities, from the highest down.
 const (
 	// Rollout is for repairs and changes in progress.
 	Rollout Priority = iota
@@ -26,14 +26,14 @@ const (
 	Check
 	// Unreachable is for clusters that did not answer last time. These jobs take no worker, and have a limit of their own.
 	Unreachable
-	priorities
+	numPriorities
 )
 
 const (
 	// blockedAfter is how long a job may wait for one response of its cluster before it gives up its worker.
 	blockedAfter = time.Second
-	// For each worker, so many jobs may go on without one: of those that blocked, and of those of priority Unreachable. Each has
-	// up to seven open connections.
+	// These limit how many jobs may run without a worker, as a multiple of the number of workers: blocked jobs, and jobs of
+	// priority Unreachable. Each such job has up to seven open connections.
 	blockedPerWorker, unreachablePerWorker = 8, 2
 )
 
@@ -44,8 +44,8 @@ type Queue struct {
 
 	mu      sync.Mutex
 	keys    workqueue.TypedInterface[any]
-	lanes   *lanes
-	running [priorities]int
+	lists   *priorityLists
+	running [numPriorities]int
 	blocked int
 }
 
@@ -54,36 +54,38 @@ type job struct {
 	run      func(*worker)
 }
 
-// New makes a queue with at least one worker.
+// New returns a queue with the given number of workers, but at least one.
 func New(workers int) *Queue {
-	l := &lanes{jobs: map[any]job{}}
-	return &Queue{workers: max(workers, 1), lanes: l, keys: workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: l})}
+	l := &priorityLists{jobs: map[any]job{}}
+	return &Queue{workers: max(workers, 1), lists: l, keys: workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[any]{Queue: l})}
 }
 
-// Add has run called with a context derived from ctx, also if that has ended. It replaces a job with the same key that has not
-// started, and keeps the higher of the two priorities. If one is running, this one follows it. It reports whether the
-// job has started at once.
+// Add queues a job, and reports whether it started immediately. run is called with a context derived from ctx, even if ctx has
+// ended.
+//
+// If a job with the same key is waiting, the new job replaces it and gets the higher of the two priorities. If a job with the
+// same key is running, the new job runs after it.
 func (q *Queue) Add(ctx context.Context, key any, p Priority, run func(context.Context)) (started bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if waiting, found := q.lanes.jobs[key]; found {
+	if waiting, found := q.lists.jobs[key]; found {
 		p = min(p, waiting.priority)
 	}
-	q.lanes.jobs[key] = job{p, func(w *worker) { run(context.WithValue(ctx, workerKey{}, w)) }}
+	q.lists.jobs[key] = job{p, func(w *worker) { run(context.WithValue(ctx, workerKey{}, w)) }}
 	q.keys.Add(key)
 	q.dispatch()
-	_, waits := q.lanes.jobs[key]
+	_, waits := q.lists.jobs[key]
 	return !waits
 }
 
-// dispatch starts the jobs for which there is room. It needs the lock.
+// dispatch starts as many waiting jobs as the limits allow, highest priority first. The caller must hold q.mu.
 func (q *Queue) dispatch() {
-	for p := range priorities {
-		for len(q.lanes.waiting[p]) > 0 && q.hasRoom(p) {
-			q.lanes.next = p
+	for p := range numPriorities {
+		for len(q.lists.waiting[p]) > 0 && q.canStart(p) {
+			q.lists.popFrom = p
 			key, _ := q.keys.Get() // it does not block, because a key is waiting
-			next := q.lanes.jobs[key]
-			delete(q.lanes.jobs, key)
+			next := q.lists.jobs[key]
+			delete(q.lists.jobs, key)
 			q.running[p]++
 			w := &worker{queue: q, priority: p}
 			go func() {
@@ -94,18 +96,19 @@ func (q *Queue) dispatch() {
 	}
 }
 
-func (q *Queue) hasRoom(p Priority) bool {
+// canStart reports whether another job of priority p may start. Running jobs of a lower priority do not count against the limit.
+func (q *Queue) canStart(p Priority) bool {
 	if p == Unreachable {
 		return q.running[p] < unreachablePerWorker*q.workers
 	}
-	ahead := 0
+	sameOrHigher := 0
 	for _, n := range q.running[:p+1] {
-		ahead += n
+		sameOrHigher += n
 	}
-	return ahead < q.workers || q.running[p] == 0
+	return sameOrHigher < q.workers || q.running[p] == 0
 }
 
-// A worker is the place of one running job. The queue's lock guards it.
+// A worker is the slot of one running job. It is guarded by the queue's lock.
 type worker struct {
 	queue             *Queue
 	priority          Priority
@@ -114,11 +117,13 @@ type worker struct {
 
 type workerKey struct{}
 
+// finish frees the slot of a job that has returned, and starts waiting jobs.
 func (w *worker) finish(key any) {
 	q := w.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if w.finished = true; w.blocked {
+	w.finished = true
+	if w.blocked {
 		q.blocked--
 	} else {
 		q.running[w.priority]--
@@ -127,11 +132,14 @@ func (w *worker) finish(key any) {
 	q.dispatch()
 }
 
-func (w *worker) release() {
+// markBlocked lets a job continue without its worker, so that another job can start. It does nothing if too many jobs are blocked
+// already.
+func (w *worker) markBlocked() {
 	q := w.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if w.blocked || w.finished || w.priority == Unreachable || q.blocked >= blockedPerWorker*q.workers {
+	occupiesWorker := !w.blocked && !w.finished && w.priority != Unreachable
+	if !occupiesWorker || q.blocked >= blockedPerWorker*q.workers {
 		return
 	}
 	w.blocked = true
@@ -140,33 +148,33 @@ func (w *worker) release() {
 	q.dispatch()
 }
 
-// Blocking is called before a request to a cluster, and done after it. If that takes long, the job of ctx continues without
-// a worker. Outside a job it does nothing.
+// Blocking marks the start of a request to a cluster. The caller must call done when the request has ended. If the request takes
+// more than a second, the job that ctx belongs to continues without a worker. Outside a job, it does nothing.
 func Blocking(ctx context.Context) (done func()) {
 	w, inJob := ctx.Value(workerKey{}).(*worker)
 	if !inJob {
 		return func() {}
 	}
-	timer := time.AfterFunc(blockedAfter, w.release)
+	timer := time.AfterFunc(blockedAfter, w.markBlocked)
 	return func() { timer.Stop() }
 }
 
-// lanes is the storage of the work queue: a [workqueue.Queue] with a list for each priority.
-type lanes struct {
-	jobs    map[any]job // those that have not started
-	waiting [priorities][]any
-	// next is the priority from which Pop takes.
-	next Priority
+// priorityLists is the storage of the work queue: a [workqueue.Queue] with one list of keys for each priority.
+type priorityLists struct {
+	jobs    map[any]job // the jobs that have not started, by key
+	waiting [numPriorities][]any
+	// popFrom is the priority whose list Pop takes the next key from.
+	popFrom Priority
 }
 
-func (l *lanes) Push(key any) {
+func (l *priorityLists) Push(key any) {
 	p := l.jobs[key].priority
 	l.waiting[p] = append(l.waiting[p], key)
 }
 
-// Touch moves a key whose priority was raised.
-func (l *lanes) Touch(key any) {
-	for p := l.jobs[key].priority + 1; p < priorities; p++ {
+// Touch moves a waiting key to the list of its new priority, if that was raised.
+func (l *priorityLists) Touch(key any) {
+	for p := l.jobs[key].priority + 1; p < numPriorities; p++ {
 		if i := slices.Index(l.waiting[p], key); i >= 0 {
 			l.waiting[p] = slices.Delete(l.waiting[p], i, i+1)
 			l.Push(key)
@@ -174,13 +182,13 @@ func (l *lanes) Touch(key any) {
 	}
 }
 
-func (l *lanes) Pop() any {
-	key := l.waiting[l.next][0]
-	l.waiting[l.next] = slices.Delete(l.waiting[l.next], 0, 1)
+func (l *priorityLists) Pop() any {
+	key := l.waiting[l.popFrom][0]
+	l.waiting[l.popFrom] = slices.Delete(l.waiting[l.popFrom], 0, 1)
 	return key
 }
 
-func (l *lanes) Len() (n int) {
+func (l *priorityLists) Len() (n int) {
 	for _, keys := range l.waiting {
 		n += len(keys)
 	}

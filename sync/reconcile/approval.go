@@ -13,24 +13,31 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// evaluateRules is nil for a plan that has nothing to approve, or that is not carried out anyway.
+// evaluateRules asks the source's approval rules whether the plan may proceed. It returns nil if the plan has nothing to approve,
+// or if it is already refused or paused.
 func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
-	if len(planned.Steps) == 0 && !planned.Plan.Relaxes() && len(planned.Plan.Security) == 0 || holdReason(Result{Planned: planned}).Code != "" {
+	needsApproval := len(planned.Steps) > 0 || planned.Plan.Relaxes() || len(planned.Plan.Security) > 0
+	if !needsApproval || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
-	c := req.Cluster
-	commit := req.Commit
+	destructive := slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })
 	decision := req.Source.EvaluateRules(ctx, promotion.Request{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, Risk: planned.Plan.Risk(), Risks: slices.Sorted(maps.Keys(planned.Plan.Risks())),
-		Destroys: len(slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })), Resources: planned.State.Topology.Len(), Ends: planned.Plan.EndsCluster(),
+		Cluster:   req.Cluster.Name,
+		Digest:    req.Cluster.Digest,
+		Commit:    req.Commit,
+		Risk:      planned.Plan.Risk(),
+		Risks:     slices.Sorted(maps.Keys(planned.Plan.Risks())),
+		Destroys:  len(destructive),
+		Resources: planned.State.Topology.Len(),
+		Ends:      planned.Plan.EndsCluster(),
 	})
 	return &decision
 }
 
-// PromotionOutcome is what the rules go by from now on: how the reconcile of a cluster ended.
+// PromotionOutcome converts a reconcile result into the record that promotion rules use to decide about later environments.
 func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outcome {
 	s := r.Status
-	why, transient := describeTrouble(r)
+	why, transient := describePromotionProblem(r)
 	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
 	return promotion.Outcome{
 		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: s.Reconcile.PlanDone, Converged: s.Converged, Trouble: why, Transient: transient,
@@ -38,8 +45,9 @@ func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outc
 	}
 }
 
-// describeTrouble says why a cluster has not proven a change for later environments, and whether that comes and goes by itself.
-func describeTrouble(r Result) (why string, transient bool) {
+// describePromotionProblem explains why the cluster does not yet count as a successful rollout for later environments. transient
+// reports whether the problem can clear without any action.
+func describePromotionProblem(r Result) (why string, transient bool) {
 	s := r.Status
 	why = s.SyncReason().String()
 	switch {

@@ -13,15 +13,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// checkBackups finds the missing, stale and corrupt backups that block a change which cannot be undone. It makes no request
-// for any other plan, and opens no backup.
+// checkBackups returns a finding for each missing, stale or corrupt etcd backup if the plan has an irreversible change. For any
+// other plan it makes no request. It never downloads a backup.
 func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Planned) (problems []preflight.Finding) {
-	// The accepted settings come first: a commit neither skips the check by removing the annotation, nor chooses what is listed.
+	// Prefer the last accepted settings. Otherwise a commit could skip the check by removing the annotation, or choose which
+	// backup stores are listed.
 	settings := planned.accepted
 	if settings.Name == "" {
 		settings = c.Settings()
 	}
-	if p.Backups == nil || !planned.needsBackup(c) || settings.VerifyBackups+c.Policy.VerifyBackups == 0 {
+	verificationEnabled := settings.VerifyBackups+c.Policy.VerifyBackups != 0
+	if p.Backups == nil || !planned.needsBackup(c) || !verificationEnabled {
 		return nil
 	}
 	block := func(why condition.Condition) {
@@ -42,23 +44,28 @@ func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Pl
 	return problems
 }
 
-// needsBackup reports whether the cluster has data, and the plan has a change that cannot be undone and has not begun.
+// needsBackup reports whether the cluster has etcd data and the plan has an irreversible change that has not started yet.
 func (p Planned) needsBackup(c desired.Cluster) bool {
 	irreversible := slices.DeleteFunc(slices.Clone(p.Plan.Changes), func(c diff.Change) bool { return !disruption.IsIrreversible(c) })
-	if len(irreversible) == 0 || p.Plan.EndsCluster() || c.Policy.Restoring || len(topology.EtcdVolumes(p.State.Topology)) == 0 {
+	hasData := len(topology.EtcdVolumes(p.State.Topology)) > 0
+	if len(irreversible) == 0 || !hasData {
 		return false
 	}
-	return p.accepted.Digest != c.Digest && !slices.ContainsFunc(irreversible, p.hasBegun)
+	if p.Plan.EndsCluster() || c.Policy.Restoring {
+		return false
+	}
+	return p.accepted.Digest != c.Digest && !slices.ContainsFunc(irreversible, p.upgradeStarted)
 }
 
-// hasBegun reports whether some API server, or its group, already has the minor version that a change leads to. That is how
-// a later commit, such as a fix, finds an upgrade.
-func (p Planned) hasBegun(c diff.Change) bool {
+// upgradeStarted reports whether any API server instance or group already has the minor version that the change asks for. This
+// lets a later commit, such as a fix, recognize an upgrade that is in progress.
+func (p Planned) upgradeStarted(c diff.Change) bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	wanted, known := topology.Minor(want.KubernetesVersion)
 	upgraded := func(role topology.Role, version string) bool {
 		minor, _ := topology.Minor(version)
-		return known && minor >= wanted && (role == topology.ControlPlane || role == topology.APIServer)
+		servesAPI := role == topology.ControlPlane || role == topology.APIServer
+		return known && minor >= wanted && servesAPI
 	}
 	return slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return upgraded(m.Role, m.KubernetesVersion) }) ||
 		slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](p.State.Topology), func(g topology.AutoScalingGroup) bool { return upgraded(g.Role, g.KubernetesVersion) })

@@ -11,20 +11,21 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Baseline is left by a reconcile that found nothing to do. For as long as AWS and the cluster's health are as in it, another
-// reconcile of the same manifests would find the same. It is only a cache, and never changes. See docs/adr/0048-quick-checks.md.
+// A Baseline is a snapshot from a reconcile that found nothing to do. While AWS and the cluster's health still match it, another
+// reconcile of the same manifests would have the same result. It is an immutable cache. See docs/adr/0048-quick-checks.md.
 type Baseline struct {
 	AWS    *inventory.Baseline
 	health *apply.Checkpoint
-	// result has only what metrics, drift statuses and promotion read.
+	// result keeps only the fields that metrics, drift statuses and promotion read.
 	result Result
 }
 
-// runRecording is [Reconciler.Run] for a cluster of a fleet.
+// runRecording reconciles a cluster while it records the AWS responses. If the cluster has converged, the result gets a
+// [Baseline].
 func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
 	ctx, recorder := req.Inventory.Record(ctx, req.Cluster.Name)
 	req.findBalancers = recorder.FindBalancers
-	result := r.run(ctx, req)
+	result := r.runWithCache(ctx, req)
 	if !result.Status.Converged || ctx.Err() != nil {
 		return result
 	}
@@ -35,10 +36,11 @@ func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
 	return result
 }
 
-// checkSteady returns why a later reconcile could come to another result, although nothing has changed.
+// checkSteady returns an error if a later reconcile could have a different result even though nothing has changed. No baseline
+// can be taken then.
 func checkSteady(r Result) error {
 	switch p := r.Planned; {
-	case !p.compared, p.Stopped(), p.restore.active(), r.Report.Acted():
+	case !p.compared, p.Stopped(), p.restore.isActive(), r.Report.Acted():
 		return errors.New("it is stopped, or being changed")
 	case p.Drift == nil || !p.Drift.Known || p.Drift.SaveError != "":
 		return errors.New("its manifests are not on record as applied")
@@ -48,6 +50,7 @@ func checkSteady(r Result) error {
 	return nil
 }
 
+// newBaseline builds a baseline from a converged result and its recorded AWS responses. The error says why that is not possible.
 func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result, recorder *inventory.Recorder) (_ *Baseline, err error) {
 	defer condition.Recover(&err)
 	if err := checkSteady(result); err != nil {
@@ -61,7 +64,7 @@ func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result
 	}
 	in := p.Input(req.Cluster)
 	if !r.cfg.PlanOnly {
-		in.Maintenance = work{Request: req}.maintenancePolicy(result)
+		in.Maintenance = reconcileRun{Request: req}.maintenancePolicy(result)
 	}
 	if b.health, err = planner.Watcher.Checkpoint(ctx, in, result.Report, p.nodesUnknown); err != nil {
 		return nil, err
@@ -75,20 +78,21 @@ func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result
 	return b, err
 }
 
-// etcdState keeps what the metrics of backups and certificates are collected from: the etcd volumes and the instances.
+// etcdState reduces a state to the etcd volumes and the instances, which the backup and certificate metrics need.
 func etcdState(all actual.State) (kept actual.State, err error) {
 	kept.Instances = all.Instances
 	kept.Bindings = topology.Bindings{}
 	var volumes []topology.Resource
 	for _, v := range topology.EtcdVolumes(all.Topology) {
-		volumes, kept.Bindings[v.Ref()] = append(volumes, v), all.Bindings[v.Ref()]
+		volumes = append(volumes, v)
+		kept.Bindings[v.Ref()] = all.Bindings[v.Ref()]
 	}
 	kept.Topology, err = topology.New(volumes...)
 	return kept, err
 }
 
-// QuickCheck probes the health of a cluster whose AWS resources are as in its baseline. It takes no lease and changes nothing. The
-// error says why the cluster needs a reconcile; it wraps [apply.ErrUnreachable] if that is why.
+// QuickCheck probes the health of a cluster whose AWS resources still match its baseline. It takes no lease and changes nothing.
+// An error means that the cluster needs a full reconcile. It wraps [apply.ErrUnreachable] if the cluster cannot be reached.
 func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (result Result, err error) {
 	defer condition.Recover(&err)
 	planner, err := r.cfg.Backend.Planner(ctx, req.Cluster)
@@ -97,8 +101,8 @@ func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (
 	}
 	result = b.result
 	result.Planned.At = r.cfg.Now()
-	result.Report, err = planner.Watcher.Recheck(ctx, b.health, work{Request: req, cfg: r.cfg}.healthChecks())
-	r.noteQuorum(req.Cluster, result)
+	result.Report, err = planner.Watcher.Recheck(ctx, b.health, reconcileRun{Request: req, cfg: r.cfg}.healthChecks())
+	r.recordQuorum(req.Cluster, result)
 	result.Status.Health = r.health.get(req.Cluster).report
 	return result.WithStatus(), err
 }

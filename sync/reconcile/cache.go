@@ -16,43 +16,44 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
-// How long cached responses are used; see docs/adr/0029-cheap-waiting.md. Whichever limit is reached first counts,
-// so that a short interval shortens the ages, too.
+// Cached AWS responses expire by age or by number of uses, whichever comes first. A short reconcile interval therefore also
+// shortens their lifetime. See docs/adr/0029-cheap-waiting.md.
 const (
 	instancesMaxAge, instancesMaxUses         = 2 * time.Minute, 12
 	configurationMaxAge, configurationMaxUses = 10 * time.Minute, 120
 )
 
-// A Memo is what a reconcile hands to the next one of the same plan, to save requests. It is only a cache: a reconcile
-// without it observes everything. It must not be used by two reconciles at once.
+// A Memo caches data between consecutive reconciles of the same plan, to save AWS requests. A reconcile without a Memo observes
+// everything. Two reconciles must not use the same Memo concurrently.
 type Memo struct {
 	commit, digest string
 	lease          *lease.Lease
 
 	checked *planChecks
-	// responses is nil unless the last reconcile only waited for instances. planned has the changes of the last full plan.
+	// responses is nil unless the last reconcile only waited for instances. plannedChanges are those of the last uncached plan.
 	responses                *awsapi.Cache
-	planned                  changeSet
-	instances, configuration usage
-	// next is the least freshness of the next reconcile.
-	next awsapi.Freshness
+	plannedChanges           changeSet
+	instances, configuration cacheUsage
+	// nextFreshness is the minimum freshness of the next reconcile.
+	nextFreshness awsapi.Freshness
 
-	why       condition.Condition
-	unchanged int
-	rolls     bool
+	lastReason    condition.Condition
+	unchanged     int
+	rolloutActive bool
 }
 
-// usage is when responses were read, and how many reconciles have reused them.
-type usage struct {
+// cacheUsage records when responses were read, and how many reconciles have reused them.
+type cacheUsage struct {
 	at   time.Time
 	uses int
 }
 
-func (u usage) expired(now time.Time, maxAge time.Duration, maxUses int) bool {
+func (u cacheUsage) isExpired(now time.Time, maxAge time.Duration, maxUses int) bool {
 	return u.uses >= maxUses || now.Sub(u.at).Abs() >= maxAge
 }
 
-// Unchanged counts the reconciles in a row that changed nothing in AWS and waited for the same thing; 0 for a nil memo.
+// Unchanged returns the number of consecutive reconciles that changed nothing in AWS and waited for the same reason. It returns 0
+// for a nil Memo.
 func (m *Memo) Unchanged() int {
 	if m == nil {
 		return 0
@@ -60,38 +61,47 @@ func (m *Memo) Unchanged() int {
 	return m.unchanged
 }
 
-// Rolls reports that a rollout is in progress: a plan of this commit has replaced instances. It is false for a nil memo.
-func (m *Memo) Rolls() bool { return m != nil && m.rolls }
+// Rolls reports whether a rollout is in progress, meaning that a plan for this commit has replaced instances. It returns false
+// for a nil Memo.
+func (m *Memo) Rolls() bool { return m != nil && m.rolloutActive }
 
-// memoFor drops a memo of another commit. With another lease, some other process may have changed the cluster in between.
+// memoFor returns the request's memo if the commit, the manifests and the lease are still the same, and otherwise a new one. A
+// different lease means that another process may have changed the cluster in between.
 func memoFor(req Request) *Memo {
-	if m := req.Memo; m != nil && m.commit == req.Commit && m.digest == req.Cluster.Digest && m.lease == req.Lease {
+	m := req.Memo
+	if m != nil && m.matches(req) {
 		return m
 	}
 	return &Memo{commit: req.Commit, digest: req.Cluster.Digest, lease: req.Lease, checked: &planChecks{}}
 }
 
-// firstFreshness is the cheapest level at which a reconcile is worth trying.
+func (m *Memo) matches(req Request) bool {
+	return m.commit == req.Commit && m.digest == req.Cluster.Digest && m.lease == req.Lease
+}
+
+// firstFreshness returns the cheapest freshness level that is worth trying for this reconcile.
 func (m *Memo) firstFreshness(req Request, now time.Time) awsapi.Freshness {
 	switch {
-	case m.responses == nil, !req.Waited, req.Skip != nil, m.configuration.expired(now, configurationMaxAge, configurationMaxUses):
+	case m.responses == nil, !req.Waited, req.Skip != nil, m.configuration.isExpired(now, configurationMaxAge, configurationMaxUses):
 		return awsapi.FreshAll
-	case m.instances.expired(now, instancesMaxAge, instancesMaxUses):
-		return max(m.next, awsapi.FreshInstances)
+	case m.instances.isExpired(now, instancesMaxAge, instancesMaxUses):
+		return max(m.nextFreshness, awsapi.FreshInstances)
 	}
-	return m.next
+	return m.nextFreshness
 }
 
-// Run takes the cluster one step further. While a rollout waits, it first tries to do so with cached responses, and
-// observes more whenever those do not suffice.
+// Run reconciles a cluster once. While a rollout is waiting, it first tries cached AWS responses, and falls back to fresher reads
+// if those are not sufficient.
 func (r *Reconciler) Run(ctx context.Context, req Request) Result {
-	if req.Inventory != nil && req.Memo == nil && req.Skip == nil && !req.Cluster.Policy.Deletion {
+	wantsBaseline := req.Inventory != nil && req.Memo == nil
+	if wantsBaseline && req.Skip == nil && !req.Cluster.Policy.Deletion {
 		return r.runRecording(ctx, req)
 	}
-	return r.run(ctx, req)
+	return r.runWithCache(ctx, req)
 }
 
-func (r *Reconciler) run(ctx context.Context, req Request) Result {
+// runWithCache repeats the reconcile at increasing freshness levels until its result is usable.
+func (r *Reconciler) runWithCache(ctx context.Context, req Request) Result {
 	began := r.cfg.Now()
 	req.Memo = memoFor(req)
 	for freshness := req.Memo.firstFreshness(req, began); ; {
@@ -99,7 +109,8 @@ func (r *Reconciler) run(ctx context.Context, req Request) Result {
 			req.Memo.responses = &awsapi.Cache{}
 		}
 		result, attempt, usable := r.reconcileAt(ctx, req, freshness)
-		if attempt.End(); usable {
+		attempt.End()
+		if usable {
 			r.watchEtcd(ctx, req, &result)
 			result = result.WithStatus()
 			result.Status.Name = req.Cluster.Name
@@ -111,7 +122,8 @@ func (r *Reconciler) run(ctx context.Context, req Request) Result {
 	}
 }
 
-// reconcileAt runs one reconcile. If its result is not usable, it has done nothing that the audit log would record.
+// reconcileAt runs one reconcile at the given freshness. If usable is false, the attempt has done nothing that belongs in the
+// audit log, and the caller should retry with fresher reads.
 func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness awsapi.Freshness) (result Result, attempt *awsapi.Attempt, usable bool) {
 	ctx, attempt = req.Memo.responses.Begin(ctx, freshness)
 	if freshness == awsapi.FreshAll {
@@ -123,7 +135,7 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 	silent.cfg.OnPlan = func(Planned) {}
 	silent.cfg.OnStep = func(string, apply.Outcome) {}
 	memo := *req.Memo
-	memo.checked = new(*memo.checked) // a check of a plan from cached responses must not count
+	memo.checked = new(*memo.checked) // preflight results from cached responses must not be kept
 	req.Memo = &memo
 	req.cached = &cachedAttempt{attempt, freshness}
 
@@ -136,17 +148,19 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 	if freshness == awsapi.Poll {
 		isComplete = isComplete && facts.report.State == lastState // the list of instances may be old
 		for i := range result.Report.Outcomes {
-			result.Report.Outcomes[i].Acted = false // a step of workers always says that it acted
+			result.Report.Outcomes[i].Acted = false // worker steps always report that they acted
 		}
 	}
-	if usable = isComplete || needsAudit(result, attempt.Changed()); usable {
+	usable = isComplete || needsAudit(result, attempt.Changed())
+	if usable {
 		r.health.put(req.Cluster, facts)
 		r.notifyListeners(result)
 	}
 	return result, attempt, usable
 }
 
-// A cachedAttempt is a reconcile that reads some of AWS from a memo. Its methods accept nil, which reads everything.
+// A cachedAttempt is a reconcile that takes some AWS responses from a memo. A nil *cachedAttempt is valid, and stands for a
+// reconcile that reads everything from AWS.
 type cachedAttempt struct {
 	*awsapi.Attempt
 	freshness awsapi.Freshness
@@ -154,23 +168,25 @@ type cachedAttempt struct {
 
 var errNeedsFreshReads = errors.New("the plan needs a fresh observation")
 
-// suffices reports that a plan from cached responses has nothing that the last full plan did not have.
-func (a *cachedAttempt) suffices(m *Memo, p Planned) bool {
+// isSufficient reports whether a plan from cached responses can be used. It must be complete, and have no change that the last
+// uncached plan did not have.
+func (a *cachedAttempt) isSufficient(m *Memo, p Planned) bool {
 	if a == nil {
 		return true
 	}
 	if a.Needs() != a.freshness || !p.compared || p.incomplete {
 		return false
 	}
-	return m.planned.covers(changesOf(p))
+	return m.plannedChanges.containsAll(changesOf(p))
 }
 
-// mayWrite is false for a poll, which can change nothing, and for an attempt that is about to be discarded.
+// mayWrite reports whether the attempt may write Quorate's records. It is false for a poll, which is read-only, and for a cached
+// attempt outside Apply mode, which is about to be discarded.
 func (a *cachedAttempt) mayWrite(mode Mode) bool {
 	return a == nil || a.freshness != awsapi.Poll && mode == Apply
 }
 
-// notifyListeners reports a result that was computed with the listeners turned off.
+// notifyListeners replays the OnPlan and OnStep callbacks for a result that was computed with them turned off.
 func (r *Reconciler) notifyListeners(result Result) {
 	r.cfg.OnPlan(result.Planned)
 	for _, o := range result.Report.Outcomes {
@@ -180,32 +196,33 @@ func (r *Reconciler) notifyListeners(result Result) {
 	}
 }
 
-// update records a reconcile. It returns nil if nothing may be carried over.
+// update records a reconcile in the memo and returns the memo. It returns nil if no plan is being applied any more.
 func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsapi.Changed, began time.Time) *Memo {
 	if r.Mode != Apply || isGated(r.Decision) || !r.Status.Operation.InFlight {
 		return nil
 	}
-	m.rolls = m.rolls || slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool { return c.Effect == diff.Roll && len(c.Old) > 0 })
+	m.rolloutActive = m.rolloutActive || slices.ContainsFunc(r.Planned.Plan.Changes, func(c diff.Change) bool { return c.Effect == diff.Roll && len(c.Old) > 0 })
 	m.instances.uses++
 	m.configuration.uses++
 	if freshness >= awsapi.FreshInstances {
-		m.instances = usage{at: began}
+		m.instances = cacheUsage{at: began}
 	}
 	if freshness == awsapi.FreshAll {
-		m.configuration, m.planned = usage{at: began}, changesOf(r.Planned)
+		m.configuration, m.plannedChanges = cacheUsage{at: began}, changesOf(r.Planned)
 	}
 	switch {
 	case needs > freshness:
-		m.next = needs
+		m.nextFreshness = needs
 	case changed != awsapi.Changed{}:
-		m.next = awsapi.FreshInstances
+		m.nextFreshness = awsapi.FreshInstances
 	default:
-		m.next = awsapi.Poll
+		m.nextFreshness = awsapi.Poll
 	}
 	why := r.Status.SyncReason()
 	m.unchanged++
-	if changed.AWS || changed.State || !why.Same(m.why) { // an eviction that a budget refuses again and again is no progress
-		m.why = why
+	// Only AWS and state changes count as progress. An eviction that a disruption budget keeps refusing does not.
+	if changed.AWS || changed.State || !why.Same(m.lastReason) {
+		m.lastReason = why
 		m.unchanged = 0
 	}
 	if !waitsForInstances(r) {
@@ -215,23 +232,29 @@ func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsap
 	return m
 }
 
-// configurationWaits end when a read of configuration shows something new.
-var configurationWaits = []condition.Code{condition.ContentUnknown, condition.NotShownYet, condition.NotKnownEverywhere, condition.LeftToNext}
+// configurationWaits are the wait reasons that only a fresh read of AWS configuration can resolve.
+var configurationWaits = []condition.Code{condition.ContentUnknown, condition.NotShownYet, condition.LeftToNext}
 
-// waitsForInstances reports that only rolls had their turn, and that they, or the cluster's health, are waited for.
-// It is false for success and for drift, which are therefore never reported from cached responses.
+// waitsForInstances reports whether the reconcile ran only rolling updates, and is waiting for them or for the cluster's health.
+// It is false for success and for drift, so those are never reported from cached responses.
 func waitsForInstances(r Result) bool {
-	drift := r.Planned.Drift
-	noRollout := drift != nil && drift.Known && (drift.Fixing()+r.Planned.countReportedDrift() > 0 || r.Planned.Plan.Empty())
-	if r.Report.State() != apply.Waiting || !r.Status.Operation.InFlight || r.Planned.incomplete || noRollout {
+	if r.Report.State() != apply.Waiting || !r.Status.Operation.InFlight || r.Planned.incomplete {
 		return false
 	}
+	if report := r.Planned.Drift; report != nil && report.Known {
+		hasDrift := report.Fixing()+r.Planned.countReportedDrift() > 0
+		if hasDrift || r.Planned.Plan.Empty() {
+			return false // the manifests are already applied, so this is not the rollout of a commit
+		}
+	}
 	return !slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool {
-		return o.Effect != diff.Roll && (o.Behind.IsZero() || o.Acted) || slices.Contains(configurationWaits, o.Reason.Code)
+		stepRan := o.Behind.IsZero() || o.Acted
+		return o.Effect != diff.Roll && stepRan || slices.Contains(configurationWaits, o.Reason.Code)
 	})
 }
 
-// needsAudit reports that a step or a repair changed something. A repair also says that it acted if its change was refused.
+// needsAudit reports whether a step, a repair or a maintenance action changed something. Acted alone does not prove that, because
+// a repair also sets it when its request was refused.
 func needsAudit(r Result, changed awsapi.Changed) bool {
 	if !changed.AWS && !changed.Cluster {
 		return false
@@ -240,7 +263,7 @@ func needsAudit(r Result, changed awsapi.Changed) bool {
 		slices.ContainsFunc(r.Report.Repairs, func(m controlplane.Repair) bool { return m.Acted })
 }
 
-// A changeSet names the changes of a plan and their fields. It only shrinks while the plan is carried out.
+// A changeSet identifies the changes of a plan and their fields. It only shrinks while the plan is being applied.
 type changeSet map[string]bool
 
 func changesOf(p Planned) changeSet {
@@ -254,7 +277,7 @@ func changesOf(p Planned) changeSet {
 	return set
 }
 
-func (s changeSet) covers(other changeSet) bool {
+func (s changeSet) containsAll(other changeSet) bool {
 	for change := range other {
 		if !s[change] {
 			return false
@@ -263,7 +286,7 @@ func (s changeSet) covers(other changeSet) bool {
 	return true
 }
 
-// planChecks are the warnings of the preflight and the rehearsal, and the changes that they were run for.
+// planChecks caches the results of the preflight and the drain rehearsal, with the changes that they were run for.
 type planChecks struct {
 	changes            changeSet
 	warnings, blockers []string

@@ -110,7 +110,7 @@ func TestARolloutStaysWithinItsBudgetOfCalls(t *testing.T) {
 			t.Errorf("%.0f calls in %.0f minutes, want at most %d", perMinute*minutes, minutes, rolloutCallBudget)
 		}
 		if got := w.life.calls.ByOperation()["DescribeVpcs"] - before["DescribeVpcs"]; got > 8 {
-			t.Errorf("all resources were read %d times; docs/concepts/rolling-updates.md says eight", got)
+			t.Errorf("all resources were read %d times; docs/development/performance.md says eight", got)
 		}
 		if got := w.life.calls.ByOperation()[preflightCall] - before[preflightCall]; got != 1 {
 			t.Errorf("%d calls of %s, want the one of one preflight", got, preflightCall)

@@ -18,19 +18,19 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newLedger starts the confirmations of one plan.
+// newLedger creates the ledger that collects the confirmation requests of one plan.
 func newLedger(c desired.Cluster, state actual.State, accepted desired.Settings) *confirm.Ledger {
 	record := accepted.Confirmations
 	if record.Serial == 0 && hasAppliedTag(state) {
-		record.Serial = -1 // the record is lost, which must not revive an ID from before the first apply
+		record.Serial = -1 // the record was lost; IDs from before the first apply must not become valid again
 	}
 	return confirm.NewLedger(c.Confirmations(), record)
 }
 
-// Confirmations are the actions of the plan that need one, with and without it.
+// Confirmations returns the plan's confirmation requests, both confirmed and unconfirmed.
 func (p Planned) Confirmations() []confirm.Request { return p.confirmations.Requests() }
 
-// AwaitsConfirmation is why no part of the plan is carried out before a person confirms it; zero if it need not wait.
+// AwaitsConfirmation returns why the whole plan must wait for a user's confirmation, or the zero condition if it need not.
 func (p Planned) AwaitsConfirmation() condition.Condition {
 	if why := p.unconfirmedFirstPlan(); why.Code != "" {
 		return why
@@ -38,7 +38,8 @@ func (p Planned) AwaitsConfirmation() condition.Condition {
 	return p.UnconfirmedAction()
 }
 
-// UnconfirmedAction is [Planned.AwaitsConfirmation] for a person who agrees to the plan itself, as in quorate apply.
+// UnconfirmedAction is like [Planned.AwaitsConfirmation], but ignores the first-plan confirmation. It is for a user who approves
+// the plan directly, as in quorate apply.
 func (p Planned) UnconfirmedAction() condition.Condition {
 	switch {
 	case p.Plan.EndsCluster():
@@ -53,7 +54,7 @@ func (p Planned) UnconfirmedAction() condition.Condition {
 	return condition.Condition{}
 }
 
-// requireConfirmation is nil if the plan needs none, or has it.
+// requireConfirmation returns a decision that blocks the plan if a confirmation is missing, and otherwise nil.
 func requireConfirmation(source Source, p Planned) *promotion.Decision {
 	if why := p.unconfirmedFirstPlan(); why.Code != "" && !source.ConfirmsPlans() {
 		return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: why}}
@@ -64,7 +65,8 @@ func requireConfirmation(source Source, p Planned) *promotion.Decision {
 	return nil
 }
 
-// unusedConfirmations is zero if every given ID matches.
+// unusedConfirmations returns a condition that lists the IDs in quorate.dev/confirm that match no request, or zero if there are
+// none.
 func (p Planned) unusedConfirmations() condition.Condition {
 	unused := p.confirmations.Unused()
 	if len(unused) == 0 || !p.compared {
@@ -73,10 +75,12 @@ func (p Planned) unusedConfirmations() condition.Condition {
 	return condition.Of(condition.ConfirmationUnused, "ids", printable.Shorten(printable.Some(unused, 3, ", "), maxUnusedLength))
 }
 
-// maxUnusedLength has room for three IDs. The text is the author's, and can be of any length.
+// maxUnusedLength limits the list of unused IDs to the length of three valid ones. The IDs are user input, and can be of any
+// length.
 const maxUnusedLength = 100
 
-// reviewHalts decides which halts end with this plan, and lists the retries that could be confirmed.
+// reviewHalts finds the halted rollouts that may resume, because the manifests fix them or a retry is confirmed. It adds a retry
+// request to the ledger for each halt without a fix.
 func (p *Planned) reviewHalts() {
 	p.endedHalts = map[topology.Ref]repair.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
@@ -90,7 +94,7 @@ func (p *Planned) reviewHalts() {
 	}
 }
 
-// Halted reports that a rollout has halted, and that neither the manifests nor a confirmation end that.
+// Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
 func (p Planned) Halted() bool {
 	for group, tags := range p.State.Facts.Marks {
 		if repair.Read(tags).Halt.Set() && !p.endedHalts[group].Set() {
@@ -100,7 +104,8 @@ func (p Planned) Halted() bool {
 	return false
 }
 
-// listLeadershipRetries adds the requests that the applier checks when it fails to move etcd's leadership.
+// listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. The applier checks the same
+// requests.
 func (p *Planned) listLeadershipRetries() {
 	if p.Status == nil {
 		return
@@ -112,13 +117,15 @@ func (p *Planned) listLeadershipRetries() {
 	}
 }
 
-// listHaltedRemoval adds the request that the applier checks before it removes more nodes.
+// listHaltedRemoval adds a retry request to the ledger if the removal of nodes has halted. The applier checks the same request
+// before it removes more nodes.
 func (p Planner) listHaltedRemoval(ctx context.Context, planned *Planned) {
 	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
 	if !removes && !planned.Halted() {
 		return
 	}
-	if request, halted, err := p.Watcher.HaltedRemoval(ctx, planned.confirmations.Scope); err == nil && halted { // the applier reports an error
+	request, halted, err := p.Watcher.HaltedRemoval(ctx, planned.confirmations.Scope)
+	if err == nil && halted { // errors are left for the applier to report
 		planned.confirmations.Add(request)
 	}
 }

@@ -1,6 +1,7 @@
-// Package reconcile answers: how does one cluster come one step closer to its manifest?
+// Package reconcile moves one cluster toward the state that its manifests describe, one reconcile at a time.
 //
-// A [Planner] observes and plans, and can change nothing. A [Reconciler] plans, decides the [Mode], and does what
-// that allows. Without a plan it still observes and repairs the cluster. A [Result] says how the reconcile ended.
-// Read reconciler.go, mode.go, health.go and planner.go, in this order.
+// A [Planner] observes AWS and computes a plan. It is read-only. A [Reconciler] plans, decides the [Mode], and does what that
+// mode allows. If there is no plan, it still observes and repairs the cluster. A [Result] describes how the reconcile ended.
+//
+// Start with reconciler.go, then read mode.go, health.go and planner.go.
 package reconcile

@@ -14,7 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// driftTracker keeps its history in the state store, or on the local disk if this service may not write there.
+// driftTracker creates the drift tracker for one reconcile. It keeps its history in the state store, or on the local disk in
+// plan-only mode.
 func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Tracker, error) {
 	c := req.Cluster
 	tracker := &drift.Tracker{Role: drift.Operator, Log: r.cfg.Log}
@@ -34,7 +35,7 @@ func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Trac
 	return tracker, err
 }
 
-// applyDriftPolicy takes the drift that must not be corrected out of the plan.
+// applyDriftPolicy sets the drift report, and removes from the plan the drift that must only be reported.
 func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *Planned) error {
 	if !planned.compared || c.ConfigBase == "" {
 		return nil
@@ -53,7 +54,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan, ImageName: planned.imageName,
 		Requested: planned.requestedResources(), NeverApplied: !planned.wasApplied(), Confirmations: planned.confirmations, Now: planned.At,
 	}
-	if p.planOnly { // its history is its own, so its IDs would not be valid for the service that applies
+	if p.planOnly { // a plan-only service has a separate history, so the service that applies would not accept its IDs
 		in.NeverApplied = true
 		in.Confirmations = nil
 	}
@@ -61,19 +62,20 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 	report.Paused = planned.Cluster.Policy.Paused != ""
 	planned.Plan = plan
 	planned.Drift = &report
-	planned.Cluster.Topology = asFound(planned.Cluster.Topology, plan, report)
+	planned.Cluster.Topology = withReportedDrift(planned.Cluster.Topology, plan, report)
 	return err
 }
 
-// requestedResources are those that a restore, a confirmed loss or quorate.dev/replace-volume needs as the manifests say.
+// requestedResources returns the resources whose changes are not drift, because a restore, a confirmed loss or
+// quorate.dev/replace-volume requires them.
 func (p Planned) requestedResources() (refs []topology.Ref) {
 	needed := map[topology.Ref]bool{}
-	if p.restore.active() {
+	if p.restore.isActive() {
 		refs = listRestoredResources(p.Cluster.Topology)
-		addNeeds(p.Cluster.Topology, refs, needed)
+		addDependencies(p.Cluster.Topology, refs, needed)
 	}
-	mayRebuild := p.restore.active() || len(p.Identity.GivenUp) > 0
-	rebuildsAll := mayRebuild && len(topology.Of[topology.SecurityGroup](p.State.Topology)) == 0 // they go with the VPC
+	mayRebuild := p.restore.isActive() || len(p.Identity.GivenUp) > 0
+	rebuildsAll := mayRebuild && len(topology.Of[topology.SecurityGroup](p.State.Topology)) == 0 // security groups are deleted with the VPC
 	for _, c := range p.Plan.Changes {
 		replacesLostVolume := mayRebuild && c.Ref.Kind == topology.KindVolume
 		mayCreate := rebuildsAll || replacesLostVolume || needed[c.Ref]
@@ -87,7 +89,7 @@ func (p Planned) requestedResources() (refs []topology.Ref) {
 	return refs
 }
 
-// listRestoredResources are the groups that a restore stops and starts, and the volumes that it replaces.
+// listRestoredResources returns the groups that a restore stops and starts, and the volumes that it replaces.
 func listRestoredResources(want topology.Topology) (refs []topology.Ref) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if group.Role.ServesAPI() {
@@ -100,18 +102,19 @@ func listRestoredResources(want topology.Topology) (refs []topology.Ref) {
 	return refs
 }
 
-// addNeeds adds what must exist before the resources, directly or not.
-func addNeeds(want topology.Topology, refs []topology.Ref, needed map[topology.Ref]bool) {
+// addDependencies adds refs and their transitive dependencies to needed.
+func addDependencies(want topology.Topology, refs []topology.Ref, needed map[topology.Ref]bool) {
 	for _, ref := range refs {
 		if resource, isWanted := want.Get(ref); isWanted && !needed[ref] {
 			needed[ref] = true
-			addNeeds(want, topology.Needs(resource), needed)
+			addDependencies(want, topology.Needs(resource), needed)
 		}
 	}
 }
 
-// asFound is what is wanted, with the drift that is only reported as it is: no step waits for it.
-func asFound(want topology.Topology, plan diff.Plan, report drift.Report) topology.Topology {
+// withReportedDrift returns the desired topology with AWS's current values wherever drift is only reported. Otherwise steps would
+// wait for corrections that are never made.
+func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Report) topology.Topology {
 	blocked := diff.Plan{Changes: report.Blocked}
 	if blocked.Empty() {
 		return want
@@ -126,15 +129,15 @@ func asFound(want topology.Topology, plan diff.Plan, report drift.Report) topolo
 		}
 		resources = append(resources, r)
 	}
-	left, err := topology.New(resources...)
+	merged, err := topology.New(resources...)
 	if err != nil {
-		return want // it depends on something unwanted; then that is waited for
+		return want // a drifted resource refers to one that is not desired, so steps have to wait for the correction
 	}
-	return left
+	return merged
 }
 
-// recordDriftStart records, before the first change, what the manifests and the confirmations ask for.
-func (w work) recordDriftStart(ctx context.Context, r Result) error {
+// recordDriftStart saves which changes the manifests and confirmations request. It runs before the first change.
+func (w reconcileRun) recordDriftStart(ctx context.Context, r Result) error {
 	ctx = awsapi.WithConfiguration(ctx)
 	switch p := r.Planned; {
 	case r.Mode == Teardown && len(p.Steps) > 0:
@@ -145,8 +148,9 @@ func (w work) recordDriftStart(ctx context.Context, r Result) error {
 	return nil
 }
 
-// recordDriftEnd records which drift was corrected, or that the manifests are fully applied.
-func (w work) recordDriftEnd(ctx context.Context, r *Result) {
+// recordDriftEnd saves that the manifests are fully applied, or else which drift was corrected. A failure goes into the drift
+// report.
+func (w reconcileRun) recordDriftEnd(ctx context.Context, r *Result) {
 	p := r.Planned
 	if p.Drift == nil {
 		return
@@ -158,7 +162,8 @@ func (w work) recordDriftEnd(ctx context.Context, r *Result) {
 		err = w.tracker.RecordDone(configuration, p.At)
 	case w.applier == nil:
 	case s.Applied:
-		if err = w.tracker.RecordDone(configuration, p.At); err == nil && w.Source.TracksDrift() {
+		err = w.tracker.RecordDone(configuration, p.At)
+		if err == nil && w.Source.TracksDrift() {
 			err = w.setAppliedTag(ctx, p)
 		}
 	case p.Drift.Fixing() > 0:
@@ -169,8 +174,8 @@ func (w work) recordDriftEnd(ctx context.Context, r *Result) {
 	}
 }
 
-// setAppliedTag writes [topology.TagApplied] on the security groups that Quorate manages, if none has it.
-func (w work) setAppliedTag(ctx context.Context, p Planned) error {
+// setAppliedTag writes [topology.TagApplied] on the security groups that Quorate manages, unless the cluster already has the tag.
+func (w reconcileRun) setAppliedTag(ctx context.Context, p Planned) error {
 	var ids []string
 	for _, group := range topology.Of[topology.SecurityGroup](p.State.Topology) {
 		_, wanted := p.Cluster.Topology.Get(group.Ref())
@@ -193,7 +198,7 @@ func hasAppliedTag(state actual.State) bool {
 	return false
 }
 
-// ReportedDrift is zero unless drift waits for a commit or a confirmation.
+// ReportedDrift describes the drift that waits for a commit or a confirmation. It returns the zero condition if there is none.
 func (p Planned) ReportedDrift() condition.Condition {
 	if p.countReportedDrift() == 0 {
 		return condition.Condition{}
@@ -201,7 +206,7 @@ func (p Planned) ReportedDrift() condition.Condition {
 	return p.Drift.Why(p.Cluster.Name).Begun(p.Drift.Oldest())
 }
 
-// countReportedDrift counts the fields that drifted and wait for a decision.
+// countReportedDrift counts the drifted fields that wait for a commit or a confirmation.
 func (p Planned) countReportedDrift() int {
 	n := 0
 	if p.Drift != nil {
@@ -214,10 +219,11 @@ func (p Planned) countReportedDrift() int {
 	return n
 }
 
-// listReportedDrift has the corrections that the plan leaves out.
+// listReportedDrift returns the drift corrections that were left out of the plan.
 func (p Planned) listReportedDrift() []diff.Change {
 	if p.Drift == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Drift.Blocked), func(c diff.Change) bool { return c.Want == nil && c.Have == nil }) // unmanaged items have their own list
+	// Unmanaged resources have neither Want nor Have, and are listed separately.
+	return slices.DeleteFunc(slices.Clone(p.Drift.Blocked), func(c diff.Change) bool { return c.Want == nil && c.Have == nil })
 }

@@ -210,7 +210,7 @@ func TestARevertedDeletionIsNoDrift(t *testing.T) {
 		n.did(n.EC2.CreateSecurityGroup(n.Context(), &ec2.CreateSecurityGroupInput{GroupName: new("rds"), Description: new("rds"), VpcId: new(n.id("vpc/ha.example.com"))}))
 		n.commits(strings.Replace(guarded("report"), "  annotations:\n", "  annotations:\n    quorate.dev/deletion: ha.example.com\n", 1), "delete")
 		n.reconcile()
-		if text := n.explained(); !strings.Contains(text, "code: LeftoversInTheWay") {
+		if text := n.explained(); !strings.Contains(text, "code: DeletionBlocked") {
 			t.Errorf("it is explained:\n%s", text)
 		}
 		n.commits(guarded("report"), "revert")

@@ -16,15 +16,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// lastQuorum is when this process last saw a cluster's etcd with quorum; zero if it never did.
+// lastQuorum returns when this process last saw the cluster's etcd with quorum, or the zero time.
 func (r *Reconciler) lastQuorum(c desired.Cluster) time.Time {
 	value, _ := r.quorumSeen.Load(c.ConfigBase)
 	at, _ := value.(time.Time)
 	return at
 }
 
-// noteQuorum remembers a probe that found quorum. It returns etcd's cluster ID; empty without quorum.
-func (r *Reconciler) noteQuorum(c desired.Cluster, result Result) string {
+// recordQuorum remembers the time if the result shows that etcd main has quorum. It returns etcd's cluster ID, or "" without
+// quorum.
+func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
 	if result.Report.Status == nil {
 		return ""
 	}
@@ -35,11 +36,11 @@ func (r *Reconciler) noteQuorum(c desired.Cluster, result Result) string {
 	return id
 }
 
-// watchEtcd records outages and etcd's cluster ID. If the ID has changed, the result says so.
+// watchEtcd saves etcd's outages and cluster ID in the restore log. If the ID has changed, it adds an alert to the result.
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
 	c := req.Cluster
 	known := &result.Planned.restore
-	sighting := restore.Sighting{ClusterID: r.noteQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
+	sighting := restore.Sighting{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
 	if !isWritable || result.Report.Status == nil || !known.loaded {
 		return
@@ -49,7 +50,8 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	}
 	var before restore.Etcd
 	err := Planner{Store: r.cfg.Backend.ClusterStore}.updateRestoreLog(ctx, c, func(log *restore.Log) error {
-		if before = log.Etcd; log.Last().Phase != restore.Stopping && log.Last().Phase != restore.Restoring {
+		before = log.Etcd
+		if phase := log.Last().Phase; phase != restore.Stopping && phase != restore.Restoring {
 			log.Etcd = log.Etcd.Observe(sighting)
 		}
 		known.log.Etcd = log.Etcd
@@ -68,7 +70,8 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	}
 }
 
-// describeAlert is zero if etcd has no alert, or if that is accepted now.
+// describeAlert returns the condition for an unexpected change of etcd's data, and adds a request to accept that data to the
+// ledger. The condition is zero if there is no alert, or if the request is confirmed.
 func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Condition, accepted bool) {
 	alert := etcd.Alert
 	if alert.Since.IsZero() {
@@ -87,14 +90,15 @@ func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Con
 	return why.Begun(alert.Since), false
 }
 
-// resetEtcdRecord drops an alert that is accepted. It forgets the cluster ID if the plan creates a new etcd cluster.
-func (w work) resetEtcdRecord(ctx context.Context, p Planned) error {
-	founds := p.restore.log.Etcd.ClusterID != "" && foundsEtcd(p.Plan)
-	if !founds && !p.restore.alertAccepted {
+// resetEtcdRecord clears an accepted alert from the restore log. It also clears the cluster ID if the plan creates a new etcd
+// cluster.
+func (w reconcileRun) resetEtcdRecord(ctx context.Context, p Planned) error {
+	isNewCluster := p.restore.log.Etcd.ClusterID != "" && createsEtcdCluster(p.Plan)
+	if !isNewCluster && !p.restore.alertAccepted {
 		return nil
 	}
 	return w.planner.updateRestoreLog(ctx, w.Cluster, func(log *restore.Log) error {
-		if founds {
+		if isNewCluster {
 			log.Etcd.ClusterID = ""
 		}
 		if log.Etcd.Alert == p.restore.log.Etcd.Alert {
@@ -104,8 +108,8 @@ func (w work) resetEtcdRecord(ctx context.Context, p Planned) error {
 	})
 }
 
-// foundsEtcd reports whether all members of etcd main get new volumes.
-func foundsEtcd(plan diff.Plan) bool {
+// createsEtcdCluster reports whether the plan creates new volumes for all members of etcd main.
+func createsEtcdCluster(plan diff.Plan) bool {
 	created := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool {
 		v, _ := c.Want.(topology.Volume)
 		return c.Effect != diff.Create || v.EtcdCluster != "main"

@@ -152,7 +152,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 				n.terminate(n.instanceOf(workers))
 			},
 			within: 60 * time.Minute,
-			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated and replaced",
+			says:   "instance i-…of autoscaling-group/nodes.ha.example.com did not join within 15 min (has no node in Kubernetes); it is terminated, and",
 			mend:   func(*scenario) {},
 		},
 		{
@@ -169,7 +169,7 @@ func TestFaultsEndHealthyOrWithASentence(t *testing.T) {
 			says:   "has no node in Kubernetes; no other check confirms it…aws ec2 terminate-instances --instance-ids i-",
 			mend: func(n *scenario) {
 				stray := n.strays()
-				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Status.SyncReason().Code != condition.WorkerMissed {
+				if n.reconciles(20); len(stray) != 1 || !slices.Equal(stray, n.strays()) || n.last.Status.SyncReason().Code != condition.WorkerNotReady {
 					n.Fatalf("%v became %v: %s", stray, n.strays(), n.last.Status.SyncReason().String())
 				}
 				n.terminate(stray[0])

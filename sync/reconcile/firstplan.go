@@ -14,10 +14,15 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// reviewFirstPlan explains the plan of a cluster that exists in AWS, and that Quorate has never applied. It is nil for any
-// other cluster, and for a deletion, whose annotation is a confirmation already. See docs/adr/0034.
+// reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It requests a
+// confirmation if the plan is disruptive. It returns nil for any other cluster, and for a deletion, whose annotation already is a
+// confirmation. See docs/adr/0034.
 func reviewFirstPlan(p Planned) *render.FirstPlan {
-	if !p.compared || p.wasApplied() || len(topology.Of[topology.AutoScalingGroup](p.State.Topology))+len(topology.EtcdVolumes(p.State.Topology)) == 0 {
+	if !p.compared || p.wasApplied() {
+		return nil
+	}
+	hasGroups := len(topology.Of[topology.AutoScalingGroup](p.State.Topology)) > 0
+	if !hasGroups && len(topology.EtcdVolumes(p.State.Topology)) == 0 {
 		return nil
 	}
 	plan := p.Plan.WithAddonRolls()
@@ -40,12 +45,13 @@ func reviewFirstPlan(p Planned) *render.FirstPlan {
 	return first
 }
 
-// wasApplied has two witnesses, and neither is in the local state directory: the settings that every apply saves before its first
-// change, and the tag that a service writes after its last.
+// wasApplied reports whether Quorate has ever applied the cluster. It checks two records, neither of which is on the local disk:
+// the settings that every apply saves before its first change, and the tag that a service writes after its last.
 func (p Planned) wasApplied() bool { return hasAppliedTag(p.State) || p.accepted.Digest != "" }
 
-// describeFirstPlan lists what the confirmation covers: the disruptive changes with their values, the VPC and the versions of the
-// templates. It leaves out which instances a group has now, because an autoscaler changes that faster than a pull request is merged.
+// describeFirstPlan returns the text that the first-plan confirmation ID is derived from: the disruptive changes with their
+// values, the VPC and the launch template versions. It omits a group's current instances, because an autoscaler changes those
+// faster than a pull request is merged.
 func describeFirstPlan(p Planned, disruptive []diff.Change) string {
 	var text strings.Builder
 	fmt.Fprintln(&text, p.Identity.Identity.VPC)
@@ -67,6 +73,7 @@ func describeFirstPlan(p Planned, disruptive []diff.Change) string {
 	return text.String()
 }
 
+// unconfirmedFirstPlan returns a condition if a disruptive first plan still needs its confirmation, and otherwise zero.
 func (p Planned) unconfirmedFirstPlan() condition.Condition {
 	request, found := p.confirmations.Find(confirm.FirstPlan)
 	if !found || request.Confirmed {
@@ -75,16 +82,16 @@ func (p Planned) unconfirmedFirstPlan() condition.Condition {
 	return condition.Of(condition.PlanUnconfirmed, "count", printable.Count(len(p.FirstPlan.Disruptive), "disruptive change"), "confirm", request.Value)
 }
 
-// madeByTerraform recognizes kops update cluster --target terraform. Without Terraform, kops makes groups follow $Latest, and tags
-// security group rules.
+// madeByTerraform reports whether the cluster was created with kops update cluster --target terraform. Without Terraform, kops
+// points groups at the $Latest template version and tags security group rules.
 func madeByTerraform(have topology.Topology) bool {
 	groups := topology.Of[topology.AutoScalingGroup](have)
 	return len(groups) > 0 && !slices.ContainsFunc(groups, func(g topology.AutoScalingGroup) bool { return g.Follows != "" }) &&
 		!slices.ContainsFunc(topology.Of[topology.SecurityGroupRule](have), func(r topology.SecurityGroupRule) bool { return r.Tags[topology.TagCluster] != "" })
 }
 
-// findCause says why AWS differs from the manifests. The state store tells three cases apart: it has other manifests than Git, it
-// has the same ones and has not been updated from them, or it is current.
+// findCause returns the likely reason for a change in a first plan. The state store distinguishes three cases: its manifests
+// differ from those in Git, they are the same but were never applied, or they were applied and AWS has changed since.
 func findCause(plan diff.Plan, c diff.Change, edited map[string]bool, terraform bool) string {
 	update := "kops update cluster"
 	if terraform {
@@ -93,16 +100,18 @@ func findCause(plan diff.Plan, c diff.Change, edited map[string]bool, terraform 
 		}
 		update += " and terraform apply"
 	}
+	isStoreFile := c.Ref.Kind == topology.KindStoreFile
+	isManifestEdit := edited[c.Ref.Name] || c.Effect == diff.Delete || changesOnlyAnnotations(c)
 	switch {
-	case c.Ref.Kind == topology.KindStoreFile && (edited[c.Ref.Name] || c.Effect == diff.Delete || changesOnlyAnnotations(c)):
+	case isStoreFile && isManifestEdit:
 		return "an edit in Git: the manifests there differ from those in the state store"
 	case c.Effect == diff.Roll && !c.Has("template") && !c.Has("launchTemplate"):
 		return "a pending kops rolling-update cluster: the group's launch template is right, and its instances have not been replaced yet"
-	case plan.Change(kopsVersionRef).Have != nil && (c.Ref.Kind == topology.KindStoreFile || changesBootFiles(plan, c)):
+	case plan.Change(kopsVersionRef).Have != nil && (isStoreFile || changesBootFiles(plan, c)):
 		return "quorate.dev/kops-version: it names another kops than the one that wrote the state store"
-	case followsEdit(plan, c, edited):
+	case dependsOnEdit(plan, c, edited):
 		return "probably an edit in Git: the manifests there differ from those in the state store"
-	case c.Ref.Kind == topology.KindStoreFile, c.Ref.Kind == topology.KindStoreSecret, changesBootFiles(plan, c):
+	case isStoreFile, c.Ref.Kind == topology.KindStoreSecret, changesBootFiles(plan, c):
 		return "a pending " + update + ": the files that kops generates in the state store do not match its manifests"
 	case c.Effect == diff.Create:
 		return "deleted by hand, or added with kops edit and still waiting for " + update
@@ -112,6 +121,8 @@ func findCause(plan diff.Plan, c diff.Change, edited map[string]bool, terraform 
 	return "changed by hand or by another tool, or with kops edit and still waiting for " + update
 }
 
+// findTerraformCause explains a change that results from a known difference in kops's Terraform output. It returns "" for any
+// other.
 func findTerraformCause(c diff.Change) string {
 	switch {
 	case c.Ref.Kind == topology.KindSecurityGroupRule && c.Effect == diff.InPlace:
@@ -130,15 +141,16 @@ func changesOnlyAnnotations(c diff.Change) bool {
 	return c.Effect == diff.InPlace && !slices.ContainsFunc(c.Fields, func(f diff.FieldChange) bool { return !strings.HasPrefix(f.Setting, "metadata.annotations") })
 }
 
-// followsEdit reports that a manifest was edited or removed in Git that the change depends on: the Cluster, the InstanceGroup that it
-// belongs to, or any of them for a generated file.
-func followsEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
+// dependsOnEdit reports whether the change depends on a manifest that was edited or removed in Git. A change depends on the
+// Cluster and on its own InstanceGroup. A generated file depends on all manifests.
+func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 	if edited["config"] || c.Ref.Kind == topology.KindStoreFile && len(edited) > 0 {
 		return true
 	}
 	resource := cmp.Or(c.Want, c.Have)
 	for _, ref := range topology.Needs(resource) {
-		if group := plan.Change(ref); ref.Kind == topology.KindAutoScalingGroup && group.Effect == c.Effect { // a hook comes and goes with its group
+		// A lifecycle hook is created and deleted with its group, so use the group's labels.
+		if group := plan.Change(ref); ref.Kind == topology.KindAutoScalingGroup && group.Effect == c.Effect {
 			resource = cmp.Or(group.Want, group.Have)
 		}
 	}
@@ -146,11 +158,13 @@ func followsEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 	return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
 }
 
-// changesBootFiles reports that a group, or the group of a launch template, is to boot from other files.
+// changesBootFiles reports whether the change is for a group, or for the launch template of a group, whose boot files change.
 func changesBootFiles(plan diff.Plan, c diff.Change) bool {
 	return slices.ContainsFunc(plan.Changes, func(other diff.Change) bool {
 		want, _ := other.Want.(topology.AutoScalingGroup)
 		have, exists := other.Have.(topology.AutoScalingGroup)
-		return exists && (other.Ref == c.Ref || want.LaunchTemplate == c.Ref) && slices.ContainsFunc(want.BootFiles, func(f topology.BootFile) bool { return !slices.Contains(have.BootFiles, f) })
+		isSameGroup := other.Ref == c.Ref || want.LaunchTemplate == c.Ref
+		isNewFile := func(f topology.BootFile) bool { return !slices.Contains(have.BootFiles, f) }
+		return exists && isSameGroup && slices.ContainsFunc(want.BootFiles, isNewFile)
 	})
 }

@@ -21,26 +21,26 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// healthFacts are a cluster's latest health, and what a probe needs to observe it again without AWS. They are only a
-// cache, and are replaced, never changed.
+// healthFacts caches a cluster's latest health report, and the data that a probe needs to check it again without calling AWS.
+// Cached values are replaced, never modified.
 type healthFacts struct {
 	report health.Report
-	// cluster has only the settings by which it is reached.
+	// cluster has only the settings that are needed to connect to it.
 	cluster desired.Cluster
 	// awsReadAt is when instances, groups and controlPlane were read. controlPlane is nil if there is nothing to probe.
 	awsReadAt    time.Time
 	instances    []topology.Instance
 	groups       []topology.AutoScalingGroup
 	controlPlane *controlplane.Status
-	// podNamespaces are those that have system-critical pods; empty until all pods were listed.
+	// podNamespaces are the namespaces with system-critical pods. It is empty until all pods have been listed once.
 	podNamespaces []string
 	failingCheck  condition.Condition
 	intent        health.Intent
-	// changesControlPlane says that the plan takes out or adds a control-plane node. That shows in the next observation.
+	// changesControlPlane is set if the plan removes or adds a control-plane node. The effect shows in the next observation.
 	changesControlPlane bool
 }
 
-// healthCache has the facts by cluster and location: a commit with a typo in the region must not replace them.
+// healthCache stores health facts by cluster name and location, so that a commit with a mistyped region does not overwrite them.
 type healthCache struct {
 	mu    sync.Mutex
 	facts map[healthKey]healthFacts
@@ -63,7 +63,8 @@ func (h *healthCache) put(c desired.Cluster, facts healthFacts) {
 	h.facts[keyOf(c)] = facts
 }
 
-// putProbed stores the facts of a probe, unless a reconcile has replaced those that it began with. It returns the report that counts.
+// putProbed stores the facts from a probe, unless a reconcile has stored newer ones since the probe read before. It returns the
+// report that is now cached.
 func (h *healthCache) putProbed(c desired.Cluster, before, facts healthFacts) health.Report {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -73,14 +74,15 @@ func (h *healthCache) putProbed(c desired.Cluster, before, facts healthFacts) he
 	return h.facts[keyOf(c)].report
 }
 
-// Forget drops what is cached of a cluster that is no longer managed.
+// Forget drops the cached health of a cluster that is no longer managed.
 func (r *Reconciler) Forget(cluster string) {
 	r.health.mu.Lock()
 	defer r.health.mu.Unlock()
 	maps.DeleteFunc(r.health.facts, func(key healthKey, _ healthFacts) bool { return key.name == cluster })
 }
 
-// assessResult derives health from what a reconcile has observed anyway. ok is false if that is not enough.
+// assessResult computes the cluster's health from what a reconcile has already observed. If that is not enough, it returns last
+// and false.
 func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (facts healthFacts, ok bool) {
 	planned := r.Planned
 	facts = last.withAWS(planned.Cluster, planned.State, r.Report.Status, planned.At)
@@ -90,11 +92,11 @@ func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (
 		facts.changesControlPlane = r.Mode.Proceeds() && slices.ContainsFunc(planned.Plan.Changes, changesControlPlane)
 		facts.intent.ReplacesControlPlane = facts.changesControlPlane || last.changesControlPlane
 	}
-	if errors.Is(r.Err, lease.ErrHeld) { // quorate apply is at work
+	if errors.Is(r.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
 		facts.intent.Changing = true
 	}
 	if downtime := plannedDowntime(r); downtime.Code != "" || r.Err == nil {
-		facts.intent.Downtime = downtime // without a plan, a stop or a deletion goes on as before
+		facts.intent.Downtime = downtime // if planning failed, an earlier stop or deletion still counts
 	}
 	facts.intent = withRolloutMarks(facts.intent, planned.State)
 
@@ -108,10 +110,10 @@ func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (
 	case hasControlPlane && p.CanProbeEtcd:
 		return last, false
 	}
-	return p.assess(ctx, facts, r.Report.Status, r.Report.Pods), true
+	return p.assessHealth(ctx, facts, r.Report.Status, r.Report.Pods), true
 }
 
-// isChanging reports that a change is being made, or has not been verified yet.
+// isChanging reports whether a change is being applied, or has not been verified yet.
 func isChanging(r Result) bool {
 	if r.Report.Health.RolloutActive {
 		return true
@@ -131,11 +133,14 @@ func changesControlPlane(c diff.Change) bool {
 	return c.Effect == diff.Create || c.Effect == diff.Roll
 }
 
+// plannedDowntime returns why the cluster is expected to be down: a restore, a deletion or a stop. Otherwise it returns zero.
 func plannedDowntime(r Result) condition.Condition {
-	switch p := r.Planned; {
+	p := r.Planned
+	deletionStarted := r.Mode == Teardown || p.Identity.DeletionBegan() || p.Gone()
+	switch {
 	case p.Restoring().Code != "":
 		return p.Restoring()
-	case p.Plan.EndsCluster() && (r.Mode == Teardown || p.Identity.DeletionBegan() || p.Gone()):
+	case p.Plan.EndsCluster() && deletionStarted:
 		return condition.Of(condition.ClusterEnds)
 	case p.Stopped():
 		return condition.Of(condition.ClusterStopped)
@@ -145,7 +150,8 @@ func plannedDowntime(r Result) condition.Condition {
 	return condition.Condition{}
 }
 
-// withRolloutMarks adds the rollouts that are on record in AWS, whichever process began them.
+// withRolloutMarks adds to the intent the active rollouts that are recorded in Auto Scaling group tags, whichever process started
+// them.
 func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		marks := repair.Read(state.Facts.Marks[group.Ref()])
@@ -160,7 +166,7 @@ func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
 	return intent
 }
 
-// withAWS replaces the facts that come from AWS. seen may be nil.
+// withAWS returns the facts with a new observation of AWS. seen is the control plane's status, and may be nil.
 func (f healthFacts) withAWS(c desired.Cluster, state actual.State, seen *controlplane.Status, at time.Time) healthFacts {
 	f.cluster = c.Settings().Cluster()
 	f.awsReadAt = at
@@ -180,8 +186,9 @@ func (f healthFacts) hasControlPlane() bool {
 	return slices.ContainsFunc(f.groups, func(g topology.AutoScalingGroup) bool { return g.Role == topology.ControlPlane })
 }
 
-// assess replaces the report. seen is the control plane with Kubernetes's nodes, or nil. Pods are listed unless they are given.
-func (p Planner) assess(ctx context.Context, f healthFacts, seen *controlplane.Status, pods []kube.Pod) healthFacts {
+// assessHealth returns the facts with a new health report. seen is the control plane's status with the Kubernetes nodes, and may
+// be nil if f has no control plane. If pods is nil, they are listed from Kubernetes.
+func (p Planner) assessHealth(ctx context.Context, f healthFacts, seen *controlplane.Status, pods []kube.Pod) healthFacts {
 	o := health.Observation{Cluster: health.Cluster{At: p.Now()}, NoEtcdAccess: true}
 	if f.controlPlane != nil {
 		o = seen.Observation()
@@ -200,14 +207,15 @@ func (p Planner) assess(ctx context.Context, f healthFacts, seen *controlplane.S
 			o.KubernetesError = err.Error()
 		}
 	}
-	if o.Pods = pods; len(pods) > 0 {
+	o.Pods = pods
+	if len(pods) > 0 {
 		f.podNamespaces = listCriticalNamespaces(pods)
 	}
 	f.report = health.Assess(o, f.report)
 	return f
 }
 
-// listCriticalNamespaces spares a probe the pods of all workloads.
+// listCriticalNamespaces returns kube-system and the namespaces with system-critical pods. Later probes list pods only there.
 func listCriticalNamespaces(pods []kube.Pod) []string {
 	namespaces := map[string]bool{"kube-system": true}
 	for _, pod := range pods {
@@ -218,14 +226,14 @@ func listCriticalNamespaces(pods []kube.Pod) []string {
 	return slices.Sorted(maps.Keys(namespaces))
 }
 
-// awsFactsMaxAge bounds the age of what a probe takes from AWS while the cluster is not steady.
+// awsFactsMaxAge is how long a probe reuses AWS data while the cluster's health is not steady.
 const awsFactsMaxAge = 2 * time.Minute
 
-// Probe observes the health of a cluster. It needs neither Git nor kops nor a lease, and only the cluster's name, region and
-// configBase. While nothing changes, it asks only etcd and Kubernetes.
+// Probe checks the health of a cluster. It needs no Git, kops or lease, and uses only the cluster's name, region and configBase.
+// While the cluster is steady, it queries only etcd and Kubernetes.
 func (r *Reconciler) Probe(ctx context.Context, c desired.Cluster) health.Report {
 	last := r.health.get(c)
-	facts, err := r.probe(ctx, c, last)
+	facts, err := r.probeHealth(ctx, c, last)
 	if err != nil {
 		why := condition.Of(condition.ClusterUnreachable, "what", "the cluster", "why", apply.ReasonOf(err))
 		return health.Unobserved(why, r.cfg.Now())
@@ -233,7 +241,8 @@ func (r *Reconciler) Probe(ctx context.Context, c desired.Cluster) health.Report
 	return r.health.putProbed(c, last, facts)
 }
 
-func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFacts) (facts healthFacts, err error) {
+// probeHealth refreshes the last facts from etcd and Kubernetes. It reads AWS again only if a finding may be due to stale data.
+func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last healthFacts) (facts healthFacts, err error) {
 	defer condition.Recover(&err)
 	if last.awsReadAt.IsZero() {
 		return r.probeFirstTime(ctx, c)
@@ -243,10 +252,10 @@ func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFa
 		return last, err
 	}
 	if last.controlPlane == nil {
-		return planner.assess(ctx, last, nil, nil), nil // only a reconcile can change that
+		return planner.assessHealth(ctx, last, nil, nil), nil // a new control plane is only discovered by a reconcile
 	}
 	seen := planner.Watcher.Refresh(ctx, *last.controlPlane)
-	facts = planner.assess(ctx, last, &seen, nil)
+	facts = planner.assessHealth(ctx, last, &seen, nil)
 	if !needsAWS(last, facts.report, r.cfg.Now()) {
 		return facts, nil
 	}
@@ -259,10 +268,10 @@ func (r *Reconciler) probe(ctx context.Context, c desired.Cluster, last healthFa
 		return facts, nil
 	}
 	last.intent = withRolloutMarks(last.intent, observed.State)
-	return planner.assess(ctx, last.withAWS(last.cluster, observed.State, fresh, observed.At), fresh, nil), nil
+	return planner.assessHealth(ctx, last.withAWS(last.cluster, observed.State, fresh, observed.At), fresh, nil), nil
 }
 
-// needsAWS reports that a finding may be due to old facts, such as an instance that an autoscaler has terminated since.
+// needsAWS reports whether a finding may be due to stale AWS data, such as an instance that an autoscaler has since terminated.
 func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 	switch {
 	case report.IsSteady() && !report.HasNewNodes:
@@ -273,7 +282,7 @@ func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 	return now.Sub(last.awsReadAt) > awsFactsMaxAge
 }
 
-// probeFirstTime observes a cluster that has not been reconciled yet, by its last accepted settings.
+// probeFirstTime observes a cluster that this process has not reconciled yet, using its last accepted settings.
 func (r *Reconciler) probeFirstTime(ctx context.Context, c desired.Cluster) (healthFacts, error) {
 	result := Result{Mode: PlanOnly}
 	planner, err := r.runWithoutPlan(ctx, Request{Cluster: c}, &result)

@@ -17,39 +17,42 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// pinImages returns the cluster with the image of each group. It observes again, and replaces the state, if a recorded pin
-// is in no launch template: a user has changed that, or the service stopped before it could.
+// pinImages decides the AMI of each group, and returns the cluster with those AMIs. If a recorded pin is in no launch template,
+// it observes AWS again and replaces *state. That happens if a user changed the template, or if the service stopped before it
+// could update the template.
 func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual.State, accepted desired.Settings) (_ desired.Cluster, _ []GroupImage, err error) {
 	if c.Policy.Deletion {
 		return c, nil, nil
 	}
 	requests := c.ImageRequests()
 	scope := ScopeOf(c)
-	named := len(scope.Images)
+	namedImages := len(scope.Images)
 	for _, r := range requests {
 		ami := accepted.Images[r.Group].AMI
 		if _, observed := state.Facts.AMIs[ami]; ami != "" && !observed {
 			scope.Images = append(scope.Images, ami)
 		}
 	}
-	if len(scope.Images) > named {
+	if len(scope.Images) > namedImages {
 		if *state, err = p.Observe(ctx, scope); err != nil {
 			return c, nil, fmt.Errorf("observe %s: %w", c.Name, err)
 		}
 	}
-	pins := pinning{state: *state, earlier: map[topology.Ref]desired.ImagePin{}}
-	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && (accepted.Digest != c.Digest || !isRolling(*state))
-	maps.Copy(pins.earlier, accepted.Images)
+	pins := imagePinner{state: *state, oldPins: map[topology.Ref]desired.ImagePin{}}
+	// A rollout of these manifests keeps the image that it started with.
+	isRollingOut := accepted.Digest == c.Digest && isRolling(*state)
+	pins.mayFollow = p.imageWait.Code == "" && !c.Policy.Stopped && !isRollingOut
+	maps.Copy(pins.oldPins, accepted.Images)
 	for _, r := range requests {
 		if err := p.adoptPin(ctx, c, pins, r); err != nil {
 			return c, nil, err
 		}
 	}
-	images := pins.decide(requests)
+	images := pins.decidePins(requests)
 	return c.WithImages(pins.pinnedImages(images)), images, nil
 }
 
-// isRolling reports whether a rollout has begun or halted. It keeps the image that it began with.
+// isRolling reports whether any group has a rollout that is in progress or halted.
 func isRolling(state actual.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
 		marks := repair.Read(tags)
@@ -57,21 +60,22 @@ func isRolling(state actual.State) bool {
 	})
 }
 
-// adoptPin pins a group without a record to the AMI of its launch template, unless Git names another image than the
-// manifest that kops made the template from. It also forgets a pin from which the template could never be created again.
-func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins pinning, r desired.ImageRequest) error {
+// adoptPin creates a pin for a group that has none, from the AMI in its launch template. The pin gets the image name that kops
+// made the template from, so a different name in Git still counts as a change. It also drops a recorded pin if both its AMI and
+// the template are gone, because the template could never be recreated from it.
+func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins imagePinner, r desired.ImageRequest) error {
 	ami := pins.templateAMI(r)
-	if pin, recorded := pins.earlier[r.Group]; recorded || ami == "" {
-		if ami == "" && !pins.exists(pin.AMI) {
-			delete(pins.earlier, r.Group)
+	if pin, recorded := pins.oldPins[r.Group]; recorded || ami == "" {
+		if ami == "" && !pins.amiExists(pin.AMI) {
+			delete(pins.oldPins, r.Group)
 		}
 		return nil
 	}
 	pin := desired.ImagePin{AMI: ami, Name: ami}
 	switch {
-	case pins.resolve(r.Name) == ami:
+	case pins.resolveImage(r.Name) == ami:
 		pin.Name = r.Name
-	case !r.Default && pins.couldHaveMeant(r.Name, ami):
+	case !r.Default && pins.mayHaveResolvedTo(r.Name, ami):
 		stored, found, err := p.StoredImage(ctx, c, r.InstanceGroup)
 		if err != nil {
 			return fmt.Errorf("read instance group %s from the state store: %w", r.InstanceGroup, err)
@@ -80,11 +84,11 @@ func (p Planner) adoptPin(ctx context.Context, c desired.Cluster, pins pinning, 
 			pin.Name = stored
 		}
 	}
-	pins.earlier[r.Group] = pin
+	pins.oldPins[r.Group] = pin
 	return nil
 }
 
-// imagePins are what is recorded before the plan is carried out.
+// imagePins returns the pins to record before the plan is applied, by Auto Scaling group.
 func (p Planned) imagePins() map[topology.Ref]desired.ImagePin {
 	pins := map[topology.Ref]desired.ImagePin{}
 	for _, g := range p.Images {
@@ -95,7 +99,7 @@ func (p Planned) imagePins() map[topology.Ref]desired.ImagePin {
 	return pins
 }
 
-// imageName is [drift.Input.ImageName].
+// imageName returns the name under which a launch template refers to an AMI. It implements [drift.Input.ImageName].
 func (p Planned) imageName(template topology.Ref, ami string) string {
 	for _, g := range p.Images {
 		if g.Template == template {
@@ -105,7 +109,7 @@ func (p Planned) imageName(template topology.Ref, ami string) string {
 	return ami
 }
 
-// blockedGroups are those whose image is deregistered, for [diff.Policy.Blocked].
+// blockedGroups returns a condition for each group whose AMI is deregistered, for [diff.Policy.Blocked].
 func blockedGroups(images []GroupImage) map[topology.Ref]condition.Condition {
 	blocked := map[topology.Ref]condition.Condition{}
 	for _, g := range images {
@@ -116,7 +120,8 @@ func blockedGroups(images []GroupImage) map[topology.Ref]condition.Condition {
 	return blocked
 }
 
-// describeImages makes one condition for each AMI that the function returns, with the names of the groups.
+// describeImages groups the instance groups by the AMI that amiOf returns, and calls describe once for each AMI. Groups for which
+// amiOf returns "" are skipped.
 func (p Planned) describeImages(amiOf func(GroupImage) string, describe func(ami string, groups condition.Long) condition.Condition) (all []condition.Condition) {
 	groups := map[string][]string{}
 	for _, g := range p.Images {
@@ -131,34 +136,42 @@ func (p Planned) describeImages(amiOf func(GroupImage) string, describe func(ami
 	return all
 }
 
-// DeregisteredImages has a condition for each pinned AMI that no longer exists.
+// DeregisteredImages returns a condition for each pinned AMI that no longer exists.
 func (p Planned) DeregisteredImages() []condition.Condition {
 	return p.describeImages(func(g GroupImage) string { return onlyIf(g.Deregistered, g.Pin.AMI) }, func(ami string, groups condition.Long) condition.Condition {
 		return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", groups)
 	})
 }
 
-// newerImages has a condition for each AMI that a name resolves to, and that its groups do not get.
+// newerImages returns a condition for each newer AMI that an image name resolves to, but that its groups do not use yet. Updates
+// that wait under quorate.dev/follow-image come first.
 func (p Planned) newerImages() []condition.Condition {
-	waits := func(g GroupImage) bool { return g.Follow && p.imageWait.Code != "" }
-	waiting := p.describeImages(func(g GroupImage) string { return onlyIf(g.Outdated() && waits(g), g.Latest) }, func(ami string, groups condition.Long) condition.Condition {
-		return condition.Of(condition.ImageUpdateWaits, "ami", ami, "groups", groups, "why", p.imageWait)
-	})
-	return append(waiting, p.describeImages(func(g GroupImage) string { return onlyIf(g.Outdated() && !waits(g), g.Latest) }, func(ami string, groups condition.Long) condition.Condition {
-		return condition.Of(condition.ImageOutdated, "ami", ami, "groups", groups)
-	})...)
+	isWaiting := func(g GroupImage) bool { return g.Follow && p.imageWait.Code != "" }
+	waiting := p.describeImages(
+		func(g GroupImage) string { return onlyIf(g.Outdated() && isWaiting(g), g.Latest) },
+		func(ami string, groups condition.Long) condition.Condition {
+			return condition.Of(condition.ImageUpdateWaits, "ami", ami, "groups", groups, "why", p.imageWait)
+		})
+	outdated := p.describeImages(
+		func(g GroupImage) string { return onlyIf(g.Outdated() && !isWaiting(g), g.Latest) },
+		func(ami string, groups condition.Long) condition.Condition {
+			return condition.Of(condition.ImageOutdated, "ami", ami, "groups", groups)
+		})
+	return append(waiting, outdated...)
 }
 
-func onlyIf(is bool, text string) string {
-	if is {
+// onlyIf returns text if include is true, and otherwise "".
+func onlyIf(include bool, text string) string {
+	if include {
 		return text
 	}
 	return ""
 }
 
-// Notices are good to know about a cluster, and keep nothing from happening: unmanaged drift, that it is stopped, unused confirmations, and newer images.
+// Notices returns informational conditions that block nothing: unmanaged resources, a stopped cluster, unused confirmations and
+// newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
-	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.active() {
+	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.isActive() {
 		notices = append(notices, report.Why(p.Cluster.Name))
 	}
 	if p.Stopped() {
@@ -170,8 +183,8 @@ func (p Planned) Notices() (notices []condition.Condition) {
 	return append(notices, p.newerImages()...)
 }
 
-// noteImages adds to the plan what the manifests do not tell about its images.
-func (p *Planned) noteImages() {
+// addImageNotes adds notes to the plan about image choices that the manifests do not show, and warns about deregistered AMIs.
+func (p *Planned) addImageNotes() {
 	for _, g := range p.Images {
 		_, exists := p.State.Topology.Get(g.Template)
 		text := ""
@@ -195,15 +208,16 @@ func (p *Planned) noteImages() {
 	}
 }
 
-// planFollowing plans with the images that the manifests follow. If that plan could not proceed now, it plans with the pinned
-// ones instead: no commit asked for the update, so none is refused, and other changes go on.
-func (w work) planFollowing(ctx context.Context) (Planned, error) {
+// planWithImageUpdates plans with the newest images for the groups that have quorate.dev/follow-image. If that plan could not
+// proceed now, it plans again with the pinned images. No commit asked for the update, so the update must not block other changes
+// or get a commit refused.
+func (w reconcileRun) planWithImageUpdates(ctx context.Context) (Planned, error) {
 	planned, err := w.planner.Plan(ctx, w.Cluster)
 	if err != nil || !slices.ContainsFunc(planned.Images, func(g GroupImage) bool { return g.Follows }) {
 		return planned, err
 	}
 	why := holdReason(Result{Planned: planned})
-	decision := onlyPlanned(planned)
+	decision := planOnlyDecision(planned)
 	if w.applier != nil {
 		decision = evaluateRules(ctx, w.Request, planned)
 	}

@@ -11,15 +11,15 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// An Inspection is what a command sees of a cluster without changing it.
+// An Inspection is what a read-only command has observed of a cluster.
 type Inspection struct {
 	// Planned is from [Planner.Inspect].
 	Planned Planned
 	// Report has what a reconcile would find before its first step.
 	Report apply.Report
-	// Unattended is set if the cluster is not synced, and no process works on it.
+	// Unattended is set if the cluster is out of sync and no process is reconciling it.
 	Unattended condition.Condition
-	// LastHealth is the running service's, or zero. It tells since when a finding exists.
+	// LastHealth is the running service's last health report, or zero. It provides the start time of each finding.
 	LastHealth health.Report
 }
 
@@ -40,7 +40,8 @@ func (p Planner) InspectStatus(ctx context.Context, in Inspection) status.Status
 		r.Report.Paused = r.Hold
 	}
 	facts, ok := p.assessResult(ctx, r, healthFacts{report: in.LastHealth})
-	if r.Status.Health = facts.report; !ok {
+	r.Status.Health = facts.report
+	if !ok {
 		why := condition.Of(condition.ClusterUnreachable, "what", "the control plane", "why", "it cannot be read from AWS")
 		r.Status.Health = health.Unobserved(why, p.Now())
 	}

@@ -11,17 +11,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Kops is asked what a cluster is; [bootfiles.Furnisher] answers.
+// Kops renders a cluster's manifests into its desired topology. [bootfiles.Furnisher] implements it.
 type Kops interface {
-	// Sketch gives a cluster its topology as far as its manifests tell it: AWS cannot be checked before it is known what
-	// to observe.
+	// Sketch renders the topology from the manifests alone. The planner needs it first, to know what to observe in AWS.
 	Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error)
-	// Complete gives it all that kops makes of it for AWS as it was just seen, and the state what the store has.
+	// Complete renders the full topology for the observed AWS state, and adds the state store's files to that state.
 	Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error)
 }
 
-// sketch asks kops. The end of a cluster does not wait for its manifest to be repaired.
-func (p Planner) sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+// renderSketch renders the cluster's topology from its manifests alone. If kops rejects the manifests of a cluster that is being
+// deleted, it returns the cluster unchanged, so that the deletion need not wait for a fix.
+func (p Planner) renderSketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	p.importRendering(ctx, c)
 	sketched, err := p.Kops.Sketch(ctx, c)
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused && c.Policy.Deletion {
@@ -30,32 +30,33 @@ func (p Planner) sketch(ctx context.Context, c desired.Cluster) (desired.Cluster
 	return sketched, explainKopsError(err)
 }
 
-// A leg is what a cluster goes to now, as completely as it can be known.
-type leg struct {
+// A planTarget is the fully rendered state that a plan aims for: that of the manifests, or an intermediate upgrade step.
+type planTarget struct {
 	cluster     desired.Cluster
 	state       actual.State
 	upgradeStep *diff.UpgradeStep
 	deferred    map[topology.Ref]string
-	// steps and minorUpgrade are as in [Planned].
+	// steps and minorUpgrade become the fields UpgradeSteps and minorUpgrade of [Planned].
 	steps        map[int]string
 	minorUpgrade bool
 }
 
-// next finds the leg of a cluster. The store tells which versions run where Kubernetes cannot be asked, so it is
-// checked before; an upgrade step on the way is rendered besides.
-func (p Planner) next(ctx context.Context, c desired.Cluster, seen actual.State, pinned map[int]string) (l leg, err error) {
-	if l.cluster, l.state, err = p.Kops.Complete(ctx, c, seen); err != nil {
-		return l, err
+// resolveTarget renders the cluster, and picks the Kubernetes version to plan for. It renders the manifests' version first,
+// because that also reads the state store, which shows the running versions when Kubernetes is unreachable. An intermediate
+// upgrade step takes a second rendering.
+func (p Planner) resolveTarget(ctx context.Context, c desired.Cluster, observed actual.State, pinned map[int]string) (target planTarget, err error) {
+	if target.cluster, target.state, err = p.Kops.Complete(ctx, c, observed); err != nil {
+		return target, err
 	}
 	var minors []int
-	minors, l.minorUpgrade = minorsOnTheWay(c, l.state.Topology, l.state.Instances)
-	if l.steps, err = p.resolveUpgradeSteps(ctx, c, minors, pinned); err != nil {
-		return l, err
+	minors, target.minorUpgrade = intermediateMinors(c, target.state.Topology, target.state.Instances)
+	if target.steps, err = p.resolveUpgradeSteps(ctx, c, minors, pinned); err != nil {
+		return target, err
 	}
-	l.cluster.UpgradeSteps = l.steps
-	l.cluster, l.upgradeStep, l.deferred = nextUpgradeStep(l.cluster, l.state.Topology, l.state.Instances)
-	if l.cluster.KubernetesVersion != c.KubernetesVersion {
-		l.cluster, l.state, err = p.Kops.Complete(ctx, l.cluster, seen)
+	target.cluster.UpgradeSteps = target.steps
+	target.cluster, target.upgradeStep, target.deferred = nextUpgradeStep(target.cluster, target.state.Topology, target.state.Instances)
+	if target.cluster.KubernetesVersion != c.KubernetesVersion {
+		target.cluster, target.state, err = p.Kops.Complete(ctx, target.cluster, observed)
 	}
-	return l, err
+	return target, err
 }

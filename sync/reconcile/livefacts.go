@@ -10,16 +10,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// LiveFacts are what the plan of a pull request learns of the running cluster. They must come from the merged cluster of that
-// name, so that a pull request decides no address and no credential.
+// LiveFacts give the plan of a pull request access to the running cluster. They must come from the merged manifests of that
+// cluster, so that a pull request cannot choose an address or a credential.
 type LiveFacts struct {
 	// OpenAPI is like [Planner.OpenUpgradeAPI].
 	OpenAPI func(context.Context) (UpgradeAPI, error)
-	// ControlPlane is what the last reconcile saw; nil if it saw nothing.
+	// ControlPlane is the status that the last reconcile observed, or nil.
 	ControlPlane *controlplane.Status
 }
 
-// UseLiveFacts replaces all of the planner's own connections to Kubernetes and etcd.
+// UseLiveFacts makes the planner use live instead of its own connections to Kubernetes and etcd.
 func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 	p.OpenUpgradeAPI = live.OpenAPI
 	p.Kubernetes = nil
@@ -34,7 +34,8 @@ func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 	}
 }
 
-// lazyKubernetes reports a failure to connect as the error of each call, so that the plan has a warning and does not fail.
+// lazyKubernetes connects on each call, and returns a connection failure as that call's error. The plan then gets a warning
+// instead of failing.
 type lazyKubernetes func(context.Context) (UpgradeAPI, error)
 
 func (open lazyKubernetes) Nodes(ctx context.Context) (map[string]kube.Node, error) {

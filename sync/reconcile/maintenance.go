@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// maintenancePolicy allows routine maintenance of etcd to a service, and not to quorate apply. Manifests that wait for an approval
-// or a window do not stop it, and do not change its settings.
-func (w work) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
+// maintenancePolicy decides which routine etcd maintenance may run. Only a service does maintenance, not quorate apply. While
+// manifests wait for an approval or a window, maintenance continues with the last accepted settings.
+func (w reconcileRun) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
 	settings := w.Cluster.Policy.Etcd
 	policy := controlplane.MaintenancePolicy{Quotas: w.Cluster.Policy.Etcd.Quotas, Compacted: w.EtcdCompacted}
 	switch {
@@ -18,12 +18,14 @@ func (w work) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
 	case isGated(r.Decision):
 		settings = r.Planned.accepted.Etcd
 	}
-	policy.Threshold, policy.Scheduled = settings.Threshold(), settings.IsDefragDue(time.Now())
-	if policy.Hold = w.Source.CheckWindow(w.Cluster); r.Mode == Apply && !r.Planned.Plan.Empty() {
+	policy.Threshold = settings.Threshold()
+	policy.Scheduled = settings.IsDefragDue(time.Now())
+	policy.Hold = w.Source.CheckWindow(w.Cluster)
+	if r.Mode == Apply && !r.Planned.Plan.Empty() {
 		policy.Hold = condition.Of(condition.LeftToNext, "why", "etcd is defragmented after the plan is applied")
 	}
 	return policy
 }
 
-// EtcdUsage is how full one etcd cluster is.
+// EtcdUsage is the storage usage of one etcd cluster.
 type EtcdUsage = controlplane.EtcdUsage

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// volumesToReplace are the ids of the etcd volumes that quorate.dev/replace-volume names and that are still in use.
+// volumesToReplace returns the IDs of the etcd volumes that quorate.dev/replace-volume lists and that are still in use.
 func volumesToReplace(c desired.Cluster, state actual.State) map[topology.Ref]string {
 	ids := map[topology.Ref]string{}
 	for _, v := range topology.EtcdVolumes(state.Topology) {
@@ -23,7 +23,8 @@ func volumesToReplace(c desired.Cluster, state actual.State) map[topology.Ref]st
 	return ids
 }
 
-// unknownVolumes warns of ids in quorate.dev/replace-volume that are mistyped, or whose retired volume has been deleted.
+// unknownVolumes returns a warning for each ID in quorate.dev/replace-volume that is neither a current nor a retired etcd volume.
+// Either the ID is mistyped, or the retired volume has been deleted.
 func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
 	known := slices.Collect(maps.Values(volumesToReplace(c, state)))
 	for _, v := range state.Facts.RetiredVolumes {
@@ -37,8 +38,8 @@ func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
 	return warnings
 }
 
-// findEnlarged finds the etcd volumes that were enlarged outside Git. That is done in emergencies, and the next unrelated commit must
-// not replace their members to undo it.
+// findEnlarged returns which etcd volumes were enlarged outside Git. Operators do that in emergencies, and the next unrelated
+// commit must not replace etcd members to undo it.
 func findEnlarged(state actual.State, accepted desired.Settings) map[topology.Ref]bool {
 	enlarged := map[topology.Ref]bool{}
 	for _, v := range topology.EtcdVolumes(state.Topology) {
@@ -48,7 +49,7 @@ func findEnlarged(state actual.State, accepted desired.Settings) map[topology.Re
 	return enlarged
 }
 
-// nextVolumeSizes is [desired.Settings.VolumeSizes] once the plan is accepted.
+// nextVolumeSizes returns the [desired.Settings.VolumeSizes] to record when the plan is accepted: GiB by volume ID.
 func (p Planned) nextVolumeSizes() map[string]int {
 	sizes := map[string]int{}
 	for _, v := range topology.EtcdVolumes(p.State.Topology) {
@@ -59,12 +60,13 @@ func (p Planned) nextVolumeSizes() map[string]int {
 	return sizes
 }
 
-// resolveKeyAliases returns [diff.Policy.KeyARNs] for the etcd volumes that exist.
+// resolveKeyAliases resolves the KMS key aliases of the existing etcd volumes, for [diff.Policy.KeyARNs]. A failed lookup becomes
+// a warning.
 func (p Planner) resolveKeyAliases(ctx context.Context, want, have topology.Topology) (arns map[string]string, warnings []string) {
 	arns = map[string]string{}
 	for _, v := range topology.EtcdVolumes(want) {
 		_, exists := have.Get(v.Ref())
-		if _, asked := arns[v.KMSKey]; asked || !exists || !v.HasKeyAlias() {
+		if _, resolved := arns[v.KMSKey]; resolved || !exists || !v.HasKeyAlias() {
 			continue
 		}
 		var err error

@@ -7,14 +7,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Mode is what one reconcile may do. It is decided once, by decideMode.
+// Mode determines what one reconcile may do. Only decideMode chooses it.
 type Mode string
 
 // The modes.
 const (
-	// Apply carries out the plan, and repairs.
+	// Apply applies the plan and runs repairs.
 	Apply Mode = "Apply"
-	// FinishInFlight starts nothing of the plan. It brings what was started to a safe point, and repairs.
+	// FinishInFlight starts no new step. It brings steps that are in progress to a safe point, and runs repairs.
 	FinishInFlight Mode = "FinishInFlight"
 	// PlanOnly observes, and changes nothing.
 	PlanOnly Mode = "PlanOnly"
@@ -22,11 +22,11 @@ const (
 	Teardown Mode = "Teardown"
 )
 
-// Proceeds reports that the plan is carried out.
+// Proceeds reports whether the plan is applied in this mode.
 func (m Mode) Proceeds() bool { return m == Apply || m == Teardown }
 
-// decideMode is the one answer to "may this reconcile act?". The reason is why the plan is not carried out; it is zero
-// for Apply and Teardown. writable says that this process holds the cluster's lease.
+// decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
+// Teardown. writable means that this process holds the cluster's lease.
 func decideMode(r Result, writable bool) (Mode, condition.Condition) {
 	p := r.Planned
 	reason := holdReason(r)
@@ -38,36 +38,37 @@ func decideMode(r Result, writable bool) (Mode, condition.Condition) {
 	case reason.Code == "":
 		return Apply, reason
 	case len(p.Identity.Refused) > 0, p.Plan.EndsCluster() && p.Identity.DeletionBegan():
-		return PlanOnly, reason // parts of the cluster are gone, so there is no whole to repair it to
+		return PlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
 	}
 	return FinishInFlight, reason
 }
 
-// holdReason is the first thing that keeps the plan from being carried out.
+// holdReason returns the first reason why the plan must not be applied, or the zero condition.
 func holdReason(r Result) condition.Condition {
 	switch forbidden := r.Planned.Plan.Forbidden(); {
 	case r.Err != nil:
 		return apply.ReasonOf(r.Err)
 	case len(forbidden) > 0:
-		return refusal(forbidden[0])
+		return describeRefusal(forbidden[0])
 	case r.Planned.Cluster.Policy.Paused != "":
-		return r.Planned.pause()
+		return r.Planned.pauseCondition()
 	case isGated(r.Decision):
 		return r.Decision.Reason
 	}
 	return condition.Condition{}
 }
 
-// refusal names what a forbidden change is about. That of a manifest reads as quorate validate prints it.
-func refusal(c diff.Change) condition.Condition {
+// describeRefusal returns the reason for a forbidden change, prefixed with its resource. A manifest error is prefixed with its
+// position, as quorate validate prints it.
+func describeRefusal(c diff.Change) condition.Condition {
 	if c.Ref.Kind == topology.KindManifest {
 		return c.Reason.On(c.Ref).Prefix(c.Ref.Name + ": ")
 	}
 	return c.Reason.On(c.Ref).Prefix(c.Ref.String() + ": ")
 }
 
-// pause is zero unless the cluster is paused, by its annotation or by quorate pause.
-func (p Planned) pause() condition.Condition {
+// pauseCondition returns a condition if the cluster is paused, by annotation or by quorate pause, and otherwise zero.
+func (p Planned) pauseCondition() condition.Condition {
 	if why := p.Cluster.Policy.Paused; why != "" {
 		return condition.Of(condition.Paused, "why", why, "cluster", p.Cluster.Name)
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ObserveHealth observes what health checks and repairs need. It uses neither kops nor the manifests, and looks up
-// nothing that they name. The result has an empty plan, and a cluster that wants what AWS has.
+// ObserveHealth observes only what health checks and repairs need. It does not use kops or the manifests. The result has an empty
+// plan, and its desired topology equals the observed one.
 func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned := Planned{Cluster: c, At: p.Now(), Plan: diff.Plan{Cluster: c.Name, Region: c.Region}}
 	var err error
@@ -27,8 +27,8 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 	return planned, nil
 }
 
-// Inspect is [Planner.Plan] for commands that report health. If the manifests cannot be planned, it still observes the
-// cluster, and says why in [Planned.PlanFailure]. A cluster made by [desired.Settings.Cluster] is only observed.
+// Inspect is [Planner.Plan] for commands that report health. If planning fails, it still observes the cluster, and puts the
+// reason in [Planned.PlanFailure]. A cluster from [desired.Settings.Cluster] has no manifests, and is only observed.
 func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned := Planned{}
 	planErr := errors.New("no valid manifests were given")
@@ -40,12 +40,12 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 		if err != nil {
 			return Planned{}, err
 		}
-		// A state store that cannot be read is reported by the check of the lease.
+		// The error is ignored here: the lease check reports an unreadable state store.
 		s, _ := p.loadStored(ctx, c)
 		observed.Plan = planned.Plan
 		observed.accepted = s.accepted
 		observed.restore.log = s.restores
-		observed.Cluster.Policy.Paused = s.paused(cmp.Or(c.Policy.Paused, s.accepted.Paused))
+		observed.Cluster.Policy.Paused = s.pauseReason(cmp.Or(c.Policy.Paused, s.accepted.Paused))
 		planned = observed
 	}
 	if planErr == nil {
@@ -58,9 +58,10 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 	return planned, nil
 }
 
-// observeControlPlane is the health of a cluster that is not changed. The report is empty if that is unknown.
+// observeControlPlane reports the status of the control plane without changing anything. The report is empty if the status is
+// unknown.
 func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply.Report {
-	// Without a certificate no member answers, which an alert would report as lost quorum.
+	// Without a client certificate no etcd member responds, which an alert would mistake for lost quorum.
 	if len(topology.ControlPlaneGroups(planned.State.Topology)) == 0 || !p.CanProbeEtcd || planned.Stopped() {
 		return apply.Report{}
 	}
@@ -76,8 +77,9 @@ func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply
 	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
 }
 
-// runWithoutPlan observes, repairs and finishes in-flight work from AWS, the cluster and the last accepted settings alone,
-// and adds that to the result. It changes nothing in PlanOnly mode, or unless the cluster's identity is proven.
+// runWithoutPlan observes the cluster, repairs it and finishes in-flight work when there is no plan. It uses only AWS, the
+// cluster and the last accepted settings, and adds its findings to result. It changes nothing in PlanOnly mode, or if the
+// cluster's identity cannot be verified.
 func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Result) (planner Planner, err error) {
 	defer condition.Recover(&err)
 	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
@@ -94,9 +96,9 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Re
 
 	mayRepair := result.Mode != PlanOnly && storeErr == nil
 	if mayRepair {
-		var whole bool
-		whole, err = planner.Identity.Verify(ctx, c, observed.State)
-		mayRepair = err == nil && (whole || s.restores.Last().InProgress())
+		var intact bool
+		intact, err = planner.Identity.Verify(ctx, c, observed.State)
+		mayRepair = err == nil && (intact || s.restores.Last().InProgress())
 	}
 	if !mayRepair {
 		result.Report = planner.observeControlPlane(ctx, observed)
@@ -107,16 +109,16 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Re
 		return planner, err
 	}
 	in := observed.Input(c)
-	in.Confirmations.Given = nil // these manifests do not proceed
+	in.Confirmations.Given = nil // confirmations from blocked manifests do not count
 	in.SaveRestore = planner.restoreSaver(c)
 	if req.Cluster.Rolling != nil {
-		in.Rolling = req.Cluster.Rolling // manifests that may not proceed can still withdraw a permission
+		in.Rolling = req.Cluster.Rolling // blocked manifests can still revoke a permission
 	}
 	result.Report = applier.Recover(ctx, in)
 	return planner, nil
 }
 
-// addObservation adds what was observed without a plan. A plan that was made and not carried out stays.
+// addObservation fills in the state that was observed without a plan. It keeps an existing plan and its state.
 func (p *Planned) addObservation(observed Planned) {
 	if !p.restore.loaded {
 		p.restore = observed.restore
@@ -128,13 +130,13 @@ func (p *Planned) addObservation(observed Planned) {
 	}
 }
 
-// acceptedCluster is the cluster as its last accepted settings describe it, or as it is given if there are none.
-func (r *Reconciler) acceptedCluster(ctx context.Context, given desired.Cluster) (desired.Cluster, stored, error) {
+// acceptedCluster returns the cluster as its last accepted settings describe it, or the given cluster if there are none.
+func (r *Reconciler) acceptedCluster(ctx context.Context, given desired.Cluster) (desired.Cluster, storedState, error) {
 	s, err := Planner{Store: r.cfg.Backend.ClusterStore}.loadStored(ctx, given)
 	c := given
 	if s.accepted.Name != "" {
 		c = s.accepted.Cluster()
 	}
-	c.Policy.Paused = s.paused(cmp.Or(given.Policy.Paused, s.accepted.Paused))
+	c.Policy.Paused = s.pauseReason(cmp.Or(given.Policy.Paused, s.accepted.Paused))
 	return c, s, err
 }

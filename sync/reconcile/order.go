@@ -13,41 +13,44 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Status checks the control plane of a cluster as it is now; [apply.Watcher] does.
+// Status observes the current status of a cluster's control plane. [apply.Watcher] provides an implementation.
 type Status func(ctx context.Context, c desired.Cluster, ids topology.Bindings) (controlplane.Status, error)
 
-// order puts the steps of a plan in their order. Only a plan that can disrupt control-plane nodes costs a check of them:
-// any other has the same order whatever they are like.
-func (p Planner) order(ctx context.Context, planned *Planned, known nodes) {
-	controlPlane := 0
+// orderSteps sorts the plan's changes into steps. It observes the control plane only if the plan can disrupt control-plane nodes,
+// because no other order depends on their status.
+func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo nodeList) {
+	controlPlaneChanges := 0
 	for _, c := range planned.Plan.WithAddonRolls().Changes {
 		if order.NeedsStatus(c) {
-			controlPlane++
+			controlPlaneChanges++
 		}
 	}
-	now := order.Status{}
-	if controlPlane > 0 && p.Status != nil && !planned.Plan.Stops() && !planned.Stopped() {
-		seen, doubt := p.status(ctx, *planned)
-		if doubt == "" {
-			planned.Status, now = &seen, seen.Order()
-		} else if controlPlane > 1 {
-			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+doubt)
+	statuses := order.Status{}
+	staysRunning := !planned.Plan.Stops() && !planned.Stopped()
+	if controlPlaneChanges > 0 && p.Status != nil && staysRunning {
+		seen, problem := p.observeStatus(ctx, *planned)
+		if problem == "" {
+			planned.Status = &seen
+			statuses = seen.Order()
+		} else if controlPlaneChanges > 1 {
+			planned.Warnings = append(planned.Warnings, "control-plane nodes are ordered by zone, and not unhealthy ones first and leaders last: "+problem)
 		}
 	}
-	// A group that is half-way stays first, whatever else a later commit adds.
+	// A group whose rollout has started stays first, whatever a later commit adds.
 	for _, c := range planned.Plan.Changes {
-		place := now[c.Ref]
-		place.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref]).From.Set()
-		place.Begun = place.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
-			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !known.known[m.ID].Draining.IsZero())
+		group := statuses[c.Ref]
+		group.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref]).From.Set()
+		group.Begun = group.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
+			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !nodeInfo.byInstance[m.ID].Draining.IsZero())
 		})
-		now[c.Ref] = place
+		statuses[c.Ref] = group
 	}
-	planned.Steps = order.Steps(planned.Plan, now)
-	planned.orderedBy = now
+	planned.Steps = order.Steps(planned.Plan, statuses)
+	planned.orderedBy = statuses
 }
 
-// withAddonRolls adds the rollouts that the plan's addon updates will cause. The result is shown, and never applied.
+// withAddonRolls adds the rollouts that the plan's addon updates will cause. The result is for display only, and is never
+// applied.
 func (p Planned) withAddonRolls() Planned {
 	if !p.Plan.HasAddonRolls() {
 		return p
@@ -57,8 +60,8 @@ func (p Planned) withAddonRolls() Planned {
 	return p
 }
 
-// status says how the control-plane nodes are, or why that is unknown.
-func (p Planner) status(ctx context.Context, planned Planned) (seen controlplane.Status, doubt string) {
+// observeStatus returns the status of the control plane. If the status is unknown, problem says why.
+func (p Planner) observeStatus(ctx context.Context, planned Planned) (seen controlplane.Status, problem string) {
 	planned.Cluster.Topology = planned.Plan.BeforeReplacements(planned.Cluster.Topology)
 	seen, err := p.Status(ctx, planned.Cluster, planned.State.Bindings)
 	switch {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// loadInventory returns the record of what the cluster owns. A cluster that Quorate has not applied yet has none: it owns what
-// the manifests in its state store ask for, which are the ones that kops was last given.
+// loadInventory returns the list of resources that the cluster owns. A cluster that Quorate has not applied yet has no recorded
+// inventory. It then owns what the manifests in its state store describe, because kops was last run with those.
 func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory) (diff.Inventory, error) {
 	stored := manifestFiles(have)
 	if len(recorded) > 0 || len(stored) == 0 || slices.Equal(stored, manifestFiles(c.Topology)) {
@@ -24,11 +24,12 @@ func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topo
 	var files []desired.File
 	var inventory diff.Inventory
 	for _, f := range stored {
-		files, inventory = append(files, desired.File{Name: f.path, Data: []byte(f.content)}), append(inventory, topology.StoreFile{Path: f.path}.Ref().String())
+		files = append(files, desired.File{Name: f.path, Data: []byte(f.content)})
+		inventory = append(inventory, topology.StoreFile{Path: f.path}.Ref().String())
 	}
 	clusters, _ := desired.BuildIn(c.StateStore(), files, nil)
 	if len(clusters) != 1 {
-		return nil, nil // nothing is proven, so nothing is removed
+		return nil, nil // without proof of ownership, nothing is deleted
 	}
 	earlier, err := p.Kops.Sketch(ctx, clusters[0])
 	if _, refused := errors.AsType[bootfiles.RefusalError](err); refused {
@@ -42,7 +43,7 @@ func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topo
 
 type manifestFile struct{ path, content string }
 
-// manifestFiles are the Cluster and InstanceGroup documents among the files of a state store.
+// manifestFiles returns the Cluster and InstanceGroup files of the topology's state store.
 func manifestFiles(t topology.Topology) (files []manifestFile) {
 	for _, f := range topology.Of[topology.StoreFile](t) {
 		if f.Path == "config" || strings.HasPrefix(f.Path, "instancegroup/") {
@@ -52,8 +53,8 @@ func manifestFiles(t topology.Topology) (files []manifestFile) {
 	return files
 }
 
-// nextInventory is what must be on record before the plan is applied. It forgets deleted items only when nothing is left to
-// do, because one response of AWS may omit a resource that is still to be deleted.
+// nextInventory returns the inventory to record before the plan is applied. It drops deleted resources only once the plan is
+// empty, because a single AWS response may omit a resource that still has to be deleted.
 func (p Planned) nextInventory() diff.Inventory {
 	inventory := p.inventory
 	if p.Plan.Empty() && !p.incomplete {
@@ -62,7 +63,8 @@ func (p Planned) nextInventory() diff.Inventory {
 	return inventory.With(p.Cluster.Topology, p.Cluster.Policy.Lifecycles)
 }
 
-// effectiveLifecycles are the cluster's overrides, with Ignore for the kinds that AWS did not let Quorate read.
+// effectiveLifecycles returns the cluster's lifecycle overrides, plus Ignore for each kind that AWS did not allow Quorate to
+// read.
 func effectiveLifecycles(c desired.Cluster, facts actual.Facts) (overrides topology.LifecycleOverrides, warnings []string) {
 	overrides = slices.Clone(c.Policy.Lifecycles)
 	for _, kind := range facts.Unreadable {

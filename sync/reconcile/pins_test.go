@@ -41,7 +41,7 @@ func TestWhichAMIAGroupGets(t *testing.T) {
 			AMIs:         map[string]actual.AMI{"ami-old": {Exists: true}, "ami-bad": {Exists: true}, "ami-latest": {Exists: true}},
 			TemplateAMIs: map[topology.Ref][]string{tc.request.Template: {tc.inUse}},
 		}}
-		got := pinning{state: state, earlier: tc.earlier, mayFollow: true}.decide([]request{tc.request})[0]
+		got := imagePinner{state: state, oldPins: tc.earlier, mayFollow: true}.decidePins([]request{tc.request})[0]
 		if got.Pin.AMI != tc.want || got.Deregistered != (tc.want == "ami-gone") {
 			t.Errorf("%s: got %s (deregistered: %t), want %s", test, got.Pin.AMI, got.Deregistered, tc.want)
 		}

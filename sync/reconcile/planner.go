@@ -35,72 +35,72 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Observe checks the AWS resources of a cluster; it can change nothing.
+// Observe reads the AWS resources of a cluster. It is read-only.
 type Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
 
-// A Planner compares what a manifest wants with what AWS has, and can change nothing. Only access.Provider builds one.
+// A Planner compares a cluster's manifests with AWS. It never changes AWS resources. Only access.Provider builds one.
 type Planner struct {
 	Observe Observe
-	// Kops is asked what the cluster is.
+	// Kops renders the manifests into the desired topology.
 	Kops Kops
-	// Prefetch is [bootfiles.Furnisher.Prefetch]; nil if Kops is replaced.
+	// Prefetch is [bootfiles.Furnisher.Prefetch]. It is nil if Kops has another implementation.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
 	Cache durable.SealedCache
-	// RenderCache is nil if Kops is replaced by one without a cache.
+	// RenderCache is nil if the implementation of Kops has no cache.
 	RenderCache RenderCache
 	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
 	StoredImage func(ctx context.Context, c desired.Cluster, instanceGroup string) (image string, found bool, err error)
-	// Prices tell what a plan costs; without any it is not said.
+	// Prices are used to estimate the cost of a plan. If the table is empty, there is no estimate.
 	Prices prices.Table
-	// Preflight is asked before a plan with changes counts as applicable.
+	// Preflight checks a plan with changes against AWS before the plan can be applied.
 	Preflight Preflight
 	// Backups is [backups.Client.Load]. It is nil for a planner that only reports health.
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
-	// Kubernetes is nil without access to it.
+	// Kubernetes is nil if there is no access to the cluster's API.
 	Kubernetes Kubernetes
 	// OpenUpgradeAPI is called only before a minor upgrade. Without access to Kubernetes it returns [ErrNoKubernetes].
 	OpenUpgradeAPI func(context.Context) (UpgradeAPI, error)
 	// Channel is fetched only for an upgrade over several minor versions.
 	Channel channel.Fetch
-	// Identity keeps a cluster from being taken for another, or created a second time.
+	// Identity prevents a cluster from being mistaken for another one, or from being created twice.
 	Identity *identity.Checker
 	// Store opens the cluster's folder of Quorate's state.
 	Store func(context.Context, desired.Cluster) (*state.Store, error)
 	// OpenBackups opens the backup store of an etcd cluster by its URL.
 	OpenBackups func(ctx context.Context, url string) (etcdbackup.Store, error)
-	// Status observes the control plane, or is nil if nothing is known of it.
-	// CanProbeEtcd reports whether there is a client certificate for that.
+	// Status observes the control plane. It is nil if that is not possible. CanProbeEtcd is set if there is a client certificate
+	// for etcd.
 	Status       Status
 	CanProbeEtcd bool
-	// KeyARN is [actual.KeyARN].
+	// KeyARN resolves a KMS key alias; see [actual.KeyARN].
 	KeyARN func(ctx context.Context, alias string) (string, error)
 	// Watcher compares a cluster's health with a [Baseline].
 	Watcher apply.Watcher
-	// Now is the clock by which the plan is carried out.
+	// Now returns the current time, by the same clock that the applier uses.
 	Now func() time.Time
 
 	// drift is set by the reconciler. Without it the drift history is only read.
 	drift *drift.Tracker
-	// planOnly is [Config.PlanOnly], and quorumSeen when the reconciler last saw etcd with quorum.
+	// planOnly is [Config.PlanOnly]. quorumSeen is when the reconciler last saw etcd with quorum.
 	planOnly   bool
 	quorumSeen time.Time
-	// checked is set by the reconciler, too. Without it every plan gets a preflight and a rehearsal.
+	// checked caches check results between reconciles. If it is nil, every plan gets a preflight and a drain rehearsal.
 	checked *planChecks
-	// imageWait, if the reconciler sets it, is why no group follows a newer image now.
+	// imageWait, if set, is why updates under quorate.dev/follow-image must wait.
 	imageWait condition.Condition
-	// findBalancers, if the reconciler sets it, saves listing those of the whole account.
+	// findBalancers, if set, returns the ARNs of the cluster's load balancers. That saves listing those of the whole account.
 	findBalancers func(context.Context) ([]string, error)
 }
 
-// Planned is one comparison with both its sides.
+// Planned is a plan, with the desired and the observed state that it was computed from.
 type Planned struct {
-	// Cluster is what the plan leads to: what the manifest wants, or an upgrade step on the way there.
+	// Cluster is the plan's target: what the manifests describe, or an intermediate upgrade step.
 	Cluster desired.Cluster
 	State   actual.State
 	Plan    diff.Plan
 	Steps   []order.Step
-	// Status is how the control plane was seen when its instances were put in order; nil if it was not observed.
+	// Status is the control plane's status that the steps were ordered by, or nil if it was not observed.
 	Status *controlplane.Status
 	// Drift has the differences that no commit asked for; nil if the manifests were not compared with AWS.
 	Drift *drift.Report
@@ -108,44 +108,43 @@ type Planned struct {
 	KopsDrift condition.Condition
 	// Images has the AMI of each group with a launch template, in the order of the manifests.
 	Images []GroupImage
-	// Identity is where the cluster was seen.
+	// Identity is the result of checking the cluster's account, region, VPC and etcd volumes.
 	Identity identity.Result
 	// FirstPlan is nil unless the cluster exists in AWS, and Quorate has never applied it.
 	FirstPlan *render.FirstPlan
 	// PlanFailure is set by [Planner.Inspect] if the cluster was observed, but not compared with its manifests.
 	PlanFailure condition.Condition
-	// Rollout is how the instances of the plan are replaced.
+	// Rollout describes how the plan replaces instances.
 	Rollout render.Rollout
 	// Cost is zero if the planner has no prices.
 	Cost prices.Comparison
-	// At is when AWS began to be checked.
+	// At is when the observation of AWS started.
 	At time.Time
-	// Warnings are sentences that stop nothing: what the preflight could not ask or did not
-	// like, and what a rehearsal of evictions found.
+	// Warnings do not block the plan. They come from sources such as the preflight and the drain rehearsal.
 	Warnings []string
 	// Blockers are the Warnings that a rollout would wait for.
 	Blockers []string
-	// Overridden are the refusals of the preflight that a confirmation overrides.
+	// Overridden are the preflight failures that a confirmation overrides.
 	Overridden []string
-	// UpgradeSteps are the versions between the API servers' and the manifest's, by minor version.
+	// UpgradeSteps are the Kubernetes versions between the running one and the desired one, by minor version.
 	UpgradeSteps map[int]string
 
-	minorUpgrade  bool                // some API server runs an older minor version than the manifest's
-	accepted      desired.Settings    // the last accepted ones; zero if there are none
-	inventory     diff.Inventory      // what the cluster is proven to own
-	orderedBy     order.Status        // what the order of the steps goes by
-	compared      bool                // kops took the manifests, so that State has the state store, too
-	incomplete    bool                // AWS did not show something at first, or Kubernetes did not answer, so no response is reused
+	minorUpgrade  bool                // an API server runs an older minor version than the desired one
+	accepted      desired.Settings    // the last accepted settings, or zero
+	inventory     diff.Inventory      // the resources that the cluster is proven to own
+	orderedBy     order.Status        // the group statuses that Steps is sorted by
+	compared      bool                // kops accepted the manifests, so State also has the state store's files
+	incomplete    bool                // AWS omitted something or Kubernetes did not respond, so responses are not cached
 	imageWait     condition.Condition // see [Planner]
-	nodesUnknown  bool                // Kubernetes did not answer
+	nodesUnknown  bool                // Kubernetes did not respond
 	restore       restoreState
 	confirmations *confirm.Ledger
 	endedHalts    map[topology.Ref]repair.Mark                      // see [apply.Input]
 	replan        func(asFound map[topology.Ref][]string) diff.Plan // see [drift.Input]
 }
 
-// Plan observes AWS and plans. It makes describing calls and dry runs only. Manifests that kops refuses give a plan with
-// forbidden changes, and no error.
+// Plan observes AWS and computes a plan. It makes only read calls and dry runs. If kops rejects the manifests, it returns a plan
+// with forbidden changes and no error.
 func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned, err := p.plan(ctx, c)
 	if err != nil {
@@ -154,64 +153,77 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	return planned, nil
 }
 
-// plan returns, with an error, the state of AWS if that was observed and is of the right cluster.
+// plan implements Plan. On an error, it still returns the observed state if the cluster's identity was verified.
 func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	at := p.Now()
 	manifests := c
-	outer := ctx
+	ctxWithoutSnapshot := ctx
 	ctx = kopsstore.WithSnapshot(ctx, p.Cache, c.ConfigBase)
 	awaitPrefetch := p.startPrefetch(ctx, c)
 	defer awaitPrefetch()
-	c, err := p.sketch(awsapi.WithConfiguration(ctx), c)
-	if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {
-		return Planned{Cluster: c, At: at, Plan: refused(c, refusal)}, nil
+	c, err := p.renderSketch(awsapi.WithConfiguration(ctx), c)
+	if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
+		return Planned{Cluster: c, At: at, Plan: refusedPlan(c, refusal)}, nil
 	}
 	if err != nil {
 		return Planned{}, err
 	}
-	state, incomplete, err := p.observe(awsapi.WithConfiguration(ctx), c)
+	state, incomplete, err := p.observeWithRetry(awsapi.WithConfiguration(ctx), c)
 	if err != nil {
 		return Planned{}, fmt.Errorf("observe %s: %w", c.Name, err)
 	}
 	read := awaitPrefetch()
-	stored := read.stored
-	ledger := newLedger(c, state, stored.accepted)
-	var restores restoreState
-	if read.err == nil {
-		restores, read.err = p.reviewRestore(ctx, c, state, stored.restores, ledger)
-	}
-	seen, err := read.identity.Check(awsapi.WithConfiguration(ctx), c, state, restores.confirmLoss(ledger))
-	if err = cmp.Or(err, read.err); err != nil {
+	accepted := read.stored.accepted
+	planned := Planned{State: state, At: at, imageWait: p.imageWait, accepted: accepted, confirmations: newLedger(c, state, accepted)}
+	if err := p.checkRestoreAndIdentity(ctx, c, &planned, read); err != nil {
 		return Planned{}, err
 	}
-	seen.PruneCreated(state.Topology, at)
-	if c.Policy.Restoring = restores.active(); c.Policy.Restoring { // the API is down or about to be
+	c.Policy.Restoring = planned.restore.isActive()
+	if c.Policy.Restoring { // the Kubernetes API is down, or soon will be
 		p.Kubernetes = nil
 		p.Status = nil
 	}
-	c, images, err := p.pinImages(awsapi.WithConfiguration(ctx), c, &state, stored.accepted)
+	c, planned.Images, err = p.pinImages(awsapi.WithConfiguration(ctx), c, &planned.State, accepted)
 	if err != nil {
 		return Planned{}, err
 	}
-	known := p.nodes(ctx, c, state.Instances)
-	state.Instances = known.versions(state.Instances)
-	planned, err := p.compare(awsapi.WithConfiguration(ctx), Planned{Cluster: c, State: state, At: at, Images: images, imageWait: p.imageWait, accepted: stored.accepted, restore: restores, confirmations: ledger}, known.marked(), stored.accepted.Inventory)
-	planned.incomplete = incomplete || known.err != nil || c.Policy.Restoring
-	planned.Identity, planned.Cluster.Policy.Paused = seen, stored.paused(c.Policy.Paused)
+	planned.Cluster = c
+	nodeInfo := p.listNodes(ctx, c, planned.State.Instances)
+	planned.State.Instances = nodeInfo.fillVersions(planned.State.Instances)
+	planned, err = p.computeDiff(awsapi.WithConfiguration(ctx), planned, nodeInfo.markedForUpdate(), accepted.Inventory)
+	planned.incomplete = incomplete || nodeInfo.err != nil || c.Policy.Restoring
+	planned.Cluster.Policy.Paused = read.stored.pauseReason(c.Policy.Paused)
 	if err != nil {
 		return planned, err
 	}
-	if p.findBalancers != nil && !planned.Plan.Empty() { // no change is planned from a list that can be a minute old
+	// The cached list of load balancers can be a minute old. If there are changes, plan again from fresh reads.
+	if p.findBalancers != nil && !planned.Plan.Empty() {
 		p.findBalancers = nil
-		return p.plan(outer, manifests) // without the snapshot of the state store
+		return p.plan(ctxWithoutSnapshot, manifests)
 	}
-	planned.nodesUnknown = known.err != nil
-	err = p.refine(ctx, c, &planned, known)
+	planned.nodesUnknown = nodeInfo.err != nil
+	err = p.finishPlan(ctx, c, &planned, nodeInfo)
 	return planned, err
 }
 
-// refine adds what policies and AWS have against a plan, and puts its steps in order.
-func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned, known nodes) error {
+// checkRestoreAndIdentity sets the plan's restore state and identity. An identity error takes precedence over an error from reading
+// the stored state.
+func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster, planned *Planned, read prefetched) (err error) {
+	if read.err == nil {
+		planned.restore, read.err = p.reviewRestore(ctx, c, planned.State, read.stored.restores, planned.confirmations)
+	}
+	confirmLoss := planned.restore.confirmLoss(planned.confirmations)
+	planned.Identity, err = read.identity.Check(awsapi.WithConfiguration(ctx), c, planned.State, confirmLoss)
+	if err = cmp.Or(err, read.err); err != nil {
+		return err
+	}
+	planned.Identity.PruneCreated(planned.State.Topology, planned.At)
+	return nil
+}
+
+// finishPlan applies the restore, identity, drift and preflight checks to a plan, orders its steps, and estimates its rollout and
+// cost.
+func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
 	if planned.compared {
 		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
 		planned.classifySecurity(c)
@@ -227,30 +239,31 @@ func (p Planner) refine(ctx context.Context, c desired.Cluster, planned *Planned
 		return err
 	}
 	planned.FirstPlan = reviewFirstPlan(*planned)
-	if err := p.check(ctx, c, planned, known); err != nil {
+	if err := p.runChecks(ctx, c, planned, nodeInfo); err != nil {
 		return err
 	}
-	p.order(ctx, planned, known)
+	p.orderSteps(ctx, planned, nodeInfo)
 	planned.listLeadershipRetries()
 	p.listHaltedRemoval(ctx, planned)
-	planned.Rollout = rollout(*planned)
+	planned.Rollout = describeRollout(*planned)
 	planned.warnOfZoneLoss()
 	if len(p.Prices.Regions) > 0 {
-		planned.Cost = p.Prices.Compare(c.Region, planned.leadsTo(), planned.State.Topology, kept(planned.Plan), planned.State.Instances)
+		planned.Cost = p.Prices.Compare(c.Region, planned.targetTopology(), planned.State.Topology, listKeptRefs(planned.Plan), planned.State.Instances)
 	}
 	if stale := planned.StaleRead(); stale.Code != "" {
 		planned.Warnings = append(planned.Warnings, stale.String()+", which Quorate has just created; this plan may be out of date")
 	}
-	if known.err != nil {
-		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", known.err))
+	if nodeInfo.err != nil {
+		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether nodes ask to be replaced, and whether instances can be drained, is unknown: %v", nodeInfo.err))
 	}
 	return nil
 }
 
-// check runs the preflight and the rehearsal, unless an earlier reconcile ran them for the same changes.
-func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned, known nodes) error {
+// runChecks runs the preflight and the drain rehearsal. It reuses the results of an earlier reconcile that covered the same
+// changes.
+func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
 	changes := changesOf(*planned)
-	if p.checked != nil && p.checked.changes.covers(changes) {
+	if p.checked != nil && p.checked.changes.containsAll(changes) {
 		if !planned.Plan.Empty() {
 			planned.enforcePreflight(c, p.checked.overridden)
 			planned.Warnings = slices.Clone(p.checked.warnings)
@@ -258,14 +271,14 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 		}
 		return nil
 	}
-	found, err := p.preflight(ctx, c, *planned)
+	found, err := p.runPreflight(ctx, c, *planned)
 	if err != nil {
 		return err
 	}
 	planned.Warnings = found.Warnings
 	planned.enforcePreflight(c, found.Problems)
-	if rehearsed := p.checkUpgrade(ctx, c, planned, known); !rehearsed {
-		p.rehearse(ctx, planned, known)
+	if rehearsed := p.checkUpgrade(ctx, c, planned, nodeInfo); !rehearsed {
+		p.rehearseDrains(ctx, planned, nodeInfo)
 	}
 	if p.checked != nil && len(planned.Plan.Forbidden()) == 0 {
 		*p.checked = planChecks{changes, slices.Clone(planned.Warnings), planned.Blockers, found.Problems}
@@ -273,21 +286,27 @@ func (p Planner) check(ctx context.Context, c desired.Cluster, planned *Planned,
 	return nil
 }
 
-// observe asks AWS a second time if a cluster that has etcd volumes lacks something. One list that is wrongly empty would
-// take the API servers out of their load balancer, or roll every instance.
-func (p Planner) observe(ctx context.Context, c desired.Cluster) (state actual.State, incomplete bool, err error) {
+// observeWithRetry observes AWS. If an existing cluster seems to lack resources, it observes again, returns the more complete
+// state, and sets incomplete. A single list that is wrongly empty could otherwise remove the API servers from their load
+// balancer, or roll every instance.
+func (p Planner) observeWithRetry(ctx context.Context, c desired.Cluster) (state actual.State, incomplete bool, err error) {
 	first, err := p.Observe(ctx, p.addBalancers(ctx, ScopeOf(c)))
-	if err != nil || c.Policy.Deletion || len(topology.EtcdVolumes(first.Topology)) == 0 || gaps(c, first) == 0 {
+	if err != nil || c.Policy.Deletion {
 		return first, false, err
 	}
+	isNewCluster := len(topology.EtcdVolumes(first.Topology)) == 0
+	if isNewCluster || countMissing(c, first) == 0 {
+		return first, false, nil
+	}
 	second, err := p.Observe(ctx, ScopeOf(c))
-	if err == nil && gaps(c, second) > gaps(c, first) {
+	if err == nil && countMissing(c, second) > countMissing(c, first) {
 		return first, true, nil
 	}
 	return second, true, err
 }
 
-// addBalancers leaves the scope as it is if the cluster's load balancers cannot be found: the observation then reports why.
+// addBalancers limits the scope to the cluster's own load balancers, if findBalancers is set. If that lookup fails, the
+// observation lists all load balancers, and reports any error itself.
 func (p Planner) addBalancers(ctx context.Context, scope actual.Scope) actual.Scope {
 	if p.findBalancers != nil {
 		arns, err := p.findBalancers(ctx)
@@ -297,13 +316,16 @@ func (p Planner) addBalancers(ctx context.Context, scope actual.Scope) actual.Sc
 	return scope
 }
 
-// gaps counts what AWS did not show: wanted resources, the template versions in use, and any instance at all.
-func gaps(c desired.Cluster, state actual.State) (n int) {
+// countMissing counts what an observation lacks: desired resources, and launch template versions that are in use. Having no
+// instances at all counts as one.
+func countMissing(c desired.Cluster, state actual.State) (n int) {
 	for ref := range c.Topology.All() {
 		have, shown := state.Topology.Get(ref)
-		if group, is := have.(topology.AutoScalingGroup); is && group.Template == "" {
+		group, isGroup := have.(topology.AutoScalingGroup)
+		isObservedLater := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
+		if isGroup && group.Template == "" {
 			n++
-		} else if !shown && c.Policy.Lifecycles.Manages(ref) && ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret { // these are observed later
+		} else if !shown && c.Policy.Lifecycles.Manages(ref) && !isObservedLater {
 			n++
 		}
 	}
@@ -318,30 +340,26 @@ func gaps(c desired.Cluster, state actual.State) (n int) {
 	return n
 }
 
-// compare plans the end of the cluster, or the next upgrade step, or all of the way.
-func (p Planner) compare(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
+// computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for. marked has the
+// instances whose nodes request replacement, and recorded is the stored inventory.
+func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
 	c := planned.Cluster
 	state := planned.State
-	at := planned.At
 	overrides, warnings := effectiveLifecycles(c, state.Facts)
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
 		planned.Plan.KeepOverridden(overrides)
-		planned.State.Lacking = nil // nothing has to be there for a cluster that ends
+		planned.State.Lacking = nil // missing prerequisites do not matter for a deletion
 	} else {
-		next, err := p.next(ctx, c, state, planned.accepted.UpgradeSteps)
-		if refusal, is := errors.AsType[bootfiles.RefusalError](err); is {
-			planned.Plan = refused(c, refusal)
+		next, err := p.resolveTarget(ctx, c, state, planned.accepted.UpgradeSteps)
+		if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
+			planned.Plan = refusedPlan(c, refusal)
 			return planned, nil
 		}
 		if err != nil {
 			return planned.refuseMissingKops(err)
 		}
-		policy := diff.Policy{KeepUnwanted: !c.Policy.Prune, Now: at, Rolling: next.cluster.Rolling, Marked: marked, Deferred: next.deferred}
-		policy.ConfirmNetwork = func(from, to string) (string, bool) {
-			request := planned.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
-			return request.Value, request.Confirmed
-		}
+		policy := planned.diffPolicy(next, marked)
 		if policy.UnlaunchedUpgrade, err = p.isUnlaunchedUpgrade(ctx, next.cluster.Topology, next.state); err != nil {
 			return planned, err
 		}
@@ -350,11 +368,8 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		if planned.inventory, err = p.loadInventory(ctx, next.cluster, next.state.Topology, recorded); err != nil {
 			return planned, err
 		}
-		policy.Lifecycles, policy.Unmanaged = overrides, diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
-		policy.RestoredAt, policy.Restoring, policy.Enlarged = planned.LastRestore().Started, c.Policy.Restoring, findEnlarged(state, planned.accepted)
-		policy.Blocked = blockedGroups(planned.Images)
-		policy.Stopped = c.Policy.Stopped
-		policy.Holders, policy.ReplaceVolumes = state.Facts.Holders, volumesToReplace(c, state)
+		policy.Lifecycles = overrides
+		policy.Unmanaged = diff.FindUnmanaged(next.cluster.Topology, next.state.Topology, planned.inventory, c.Policy.RemoveUnmanaged)
 		warnings = slices.Concat(warnings, unknownVolumes(c, state), unresolved)
 		planned.Cluster = next.cluster
 		planned.State = next.state
@@ -368,10 +383,10 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 		planned.Plan.UpgradeStep = next.upgradeStep
 		planned.UpgradeSteps = next.steps
 		planned.minorUpgrade = next.minorUpgrade
-		planned.refuseUnaskedKops()
+		planned.refuseUnexpectedKops()
 		planned.refuseUpgrade(policy.Blocked)
 		planned.checkStop(policy.Blocked)
-		planned.noteImages()
+		planned.addImageNotes()
 	}
 	planned.Plan.Cluster = c.Name
 	planned.Plan.Region = c.Region
@@ -382,27 +397,51 @@ func (p Planner) compare(ctx context.Context, planned Planned, marked map[string
 	return planned, nil
 }
 
-// refused is the plan for manifests that kops does not take: nothing is done before they are repaired.
-func refused(c desired.Cluster, r bootfiles.RefusalError) diff.Plan {
+// diffPolicy returns the parts of the diff policy that need no I/O. p must still have the cluster of the manifests.
+func (p Planned) diffPolicy(target planTarget, marked map[string]bool) diff.Policy {
+	c := p.Cluster
+	return diff.Policy{
+		KeepUnwanted:   !c.Policy.Prune,
+		Now:            p.At,
+		Rolling:        target.cluster.Rolling,
+		Marked:         marked,
+		Deferred:       target.deferred,
+		RestoredAt:     p.LastRestore().Started,
+		Restoring:      c.Policy.Restoring,
+		Enlarged:       findEnlarged(p.State, p.accepted),
+		Blocked:        blockedGroups(p.Images),
+		Stopped:        c.Policy.Stopped,
+		Holders:        p.State.Facts.Holders,
+		ReplaceVolumes: volumesToReplace(c, p.State),
+		ConfirmNetwork: func(from, to string) (string, bool) {
+			request := p.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
+			return request.Value, request.Confirmed
+		},
+	}
+}
+
+// refusedPlan returns the plan for manifests that kops rejects. It has one forbidden change for each position with an error.
+func refusedPlan(c desired.Cluster, r bootfiles.RefusalError) diff.Plan {
 	plan := diff.Plan{Cluster: c.Name, Region: c.Region}
-	said := map[string][]string{} // a plan has one change for each place
+	messages := map[string][]string{} // by position, because a plan has only one change per ref
 	for _, p := range r.Problems {
-		at := fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
-		said[at] = append(said[at], strings.TrimPrefix(p.Path+": "+p.Message, ": "))
-		plan.Refuse(topology.Ref{Kind: topology.KindManifest, Name: at}, condition.Of(condition.ManifestRefused, "why", strings.Join(said[at], "; ")))
+		position := fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
+		messages[position] = append(messages[position], strings.TrimPrefix(p.Path+": "+p.Message, ": "))
+		plan.Refuse(topology.Ref{Kind: topology.KindManifest, Name: position}, condition.Of(condition.ManifestRefused, "why", strings.Join(messages[position], "; ")))
 	}
 	return plan
 }
 
-// leadsTo is what is there when the plan is carried out.
-func (p Planned) leadsTo() topology.Topology {
+// targetTopology returns the topology that exists once the plan is applied.
+func (p Planned) targetTopology() topology.Topology {
 	if p.Plan.EndsCluster() {
 		return topology.Topology{}
 	}
 	return p.Cluster.Topology
 }
 
-func kept(plan diff.Plan) []topology.Ref {
+// listKeptRefs returns the resources that the plan leaves in place although the manifests do not ask for them.
+func listKeptRefs(plan diff.Plan) []topology.Ref {
 	var refs []topology.Ref
 	for _, k := range plan.Kept {
 		refs = append(refs, k.Ref)
@@ -415,24 +454,22 @@ func kept(plan diff.Plan) []topology.Ref {
 	return refs
 }
 
-// byName are the kinds that AWS does not search by tag: those of IAM, Classic load
-// balancers, and the additional ranges of a VPC; and egress-only internet gateways,
-// which are observed only where one is wanted.
-var byName = map[topology.Kind]bool{
+// kindsFoundByName are the kinds that an observation must request by name. AWS cannot search IAM resources, Classic load
+// balancers or additional VPC CIDR blocks by tag. Egress-only internet gateways are observed only if the manifests ask for one.
+var kindsFoundByName = map[topology.Kind]bool{
 	topology.KindClassicELB: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindOIDCProvider: true,
 	topology.KindVPCCIDR: true, topology.KindEgressOnlyGateway: true,
 }
 
-// ScopeOf says what to observe: the cluster's own resources, the ones its manifest
-// gives by id, those that can only be found by name, its names in the hosted
-// zone, and the images that it names.
+// ScopeOf returns what to observe for a cluster: its own resources, the shared ones that its manifests give by ID, those that can
+// only be found by name, its DNS records and its images.
 func ScopeOf(c desired.Cluster) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), Spelled: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
 		if topology.Owner(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
 		}
-		if topology.Owner(r) == topology.Owned && byName[ref.Kind] {
+		if topology.Owner(r) == topology.Owned && kindsFoundByName[ref.Kind] {
 			scope.Named = append(scope.Named, ref)
 		}
 		if record, ok := r.(topology.DNSRecord); ok {
@@ -447,32 +484,45 @@ func ScopeOf(c desired.Cluster) actual.Scope {
 		}
 	}
 	scope.Lifecycles = c.Policy.Lifecycles
-	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends // without a name, instances know the load balancer by its addresses
+	// Without DNS records, instances reach the API load balancer by its IP addresses.
+	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends
 	return scope
 }
 
-// Render is the plan as users and programs read it: steps in their order, then what
-// is forbidden. The warnings of the manifests stand before the plan's own.
+// Render converts the plan for display: the steps in order, then the forbidden changes. problems are warnings about the
+// manifests, and are listed before the plan's own warnings.
 func (p Planned) Render(problems ...desired.Problem) render.Plan {
 	p = p.withAddonRolls()
 	var warnings []string
 	for _, w := range problems {
 		if w.UnknownField {
-			continue // the cluster's warnings have those of the kops that rendered it
+			continue // Cluster.Warnings already has the unknown fields, for the kops version that was used
 		}
-		w.Severity = desired.Error // which adds no word: the plan says "warning" itself
+		w.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
 		warnings = append(warnings, w.String())
 	}
-	out := render.Plan{Cluster: p.Plan.Cluster, Region: p.Plan.Region, Kept: p.Plan.Kept, Notes: p.Plan.Notes, Warnings: slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings), Cost: p.Cost, Rollout: p.Rollout, Instances: p.Plan.Instances, At: p.At}
-	out.FirstPlan = p.FirstPlan
-	out.Unmanaged = p.Plan.Unmanaged
-	out.Security = p.Plan.Security
-	out.Confirmations = p.Confirmations()
-	out.Drift = p.listReportedDrift()
+	out := render.Plan{
+		Cluster:       p.Plan.Cluster,
+		Region:        p.Plan.Region,
+		Kept:          p.Plan.Kept,
+		Notes:         p.Plan.Notes,
+		Warnings:      slices.Concat(warnings, p.Cluster.Warnings, p.Plan.Warnings, p.Warnings),
+		Cost:          p.Cost,
+		Rollout:       p.Rollout,
+		Instances:     p.Plan.Instances,
+		At:            p.At,
+		FirstPlan:     p.FirstPlan,
+		Unmanaged:     p.Plan.Unmanaged,
+		Security:      p.Plan.Security,
+		Confirmations: p.Confirmations(),
+		Drift:         p.listReportedDrift(),
+	}
 	if unused := p.unusedConfirmations(); unused.Code != "" {
 		out.Warnings = append(out.Warnings, unused.String())
 	}
-	out.Risk, out.DeletesCluster, out.Blockers = p.Plan.Risk(), p.Plan.EndsCluster(), p.listBlockers()
+	out.Risk = p.Plan.Risk()
+	out.DeletesCluster = p.Plan.EndsCluster()
+	out.Blockers = p.listBlockers()
 	if why := p.AwaitsConfirmation(); why.Code != "" {
 		out.Blockers = slices.Concat([]string{why.Cause()}, out.Blockers)
 	}

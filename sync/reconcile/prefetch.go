@@ -9,25 +9,26 @@ import (
 	"github.com/quorate/quorate/sync/reconcile/identity"
 )
 
-// prefetched is what a plan reads from S3 and STS. None of it depends on kops or on what else AWS has.
+// prefetched holds what a plan reads from S3 and STS. None of it depends on kops or on the observation of AWS.
 type prefetched struct {
 	identity *identity.Checker
-	stored   stored
-	// err is that of [Planner.loadStored].
+	stored   storedState
+	// err is the error from [Planner.loadStored].
 	err error
 }
 
-// startPrefetch reads in the background. wait must be called before the plan returns.
+// startPrefetch starts the reads from S3 and STS in the background. The caller must call wait before it returns.
 func (p Planner) startPrefetch(ctx context.Context, c desired.Cluster) (wait func() prefetched) {
 	got := prefetched{identity: p.Identity}
 	var reads sync.WaitGroup
-	if c.ConfigBase != "" { // else the plan reports that
+	if c.ConfigBase != "" { // planning reports a missing configBase later
 		reads.Go(func() {
 			got.err = awsapi.Together(func() error {
 				got.identity = p.Identity.Prefetch(awsapi.WithConfiguration(ctx), c)
 				return nil
 			}, func() (err error) {
-				if got.stored, err = p.loadStored(ctx, c); err == nil && p.Prefetch != nil && !c.Policy.Deletion {
+				got.stored, err = p.loadStored(ctx, c)
+				if err == nil && p.Prefetch != nil && !c.Policy.Deletion {
 					p.Prefetch(awsapi.WithConfiguration(ctx), c)
 				}
 				return err

@@ -12,30 +12,31 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Preflight asks AWS whether a plan can happen; it can change nothing.
+// Preflight checks whether AWS would accept a plan's changes. It is read-only.
 type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings, error)
 
-// preflight finds what AWS is certain to reject, what cannot be undone without a backup, and what would keep a restore from
-// finishing. It does not ask about an empty plan, nor about resources that Quorate has already created.
-func (p Planner) preflight(ctx context.Context, c desired.Cluster, planned Planned) (preflight.Findings, error) {
-	found, err := p.checkWayBack(ctx, planned)
-	changes := slices.DeleteFunc(coming(planned.Plan), func(change preflight.Change) bool {
+// runPreflight finds changes that AWS is certain to reject, irreversible changes without a good backup, and problems that would
+// keep a restore from finishing. It skips an empty plan, and resources that Quorate has already created.
+func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Planned) (preflight.Findings, error) {
+	found, err := p.preflightRestore(ctx, planned)
+	changes := slices.DeleteFunc(toPreflightChanges(planned.Plan), func(change preflight.Change) bool {
 		return change.Have == nil && planned.Identity.Identity.Created[change.Ref].ID != ""
 	})
 	if err != nil || len(changes) == 0 {
 		return found, err
 	}
-	own, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})
+	fromAWS, err := p.Preflight(ctx, preflight.Input{Cluster: c.Name, Region: c.Region, Changes: changes, Want: planned.Cluster.Topology, Have: planned.State})
 	if err != nil {
 		return found, err
 	}
-	found.Problems = slices.Concat(own.Problems, found.Problems, p.checkBackups(ctx, c, planned))
-	found.Warnings = append(own.Warnings, found.Warnings...)
+	found.Problems = slices.Concat(fromAWS.Problems, found.Problems, p.checkBackups(ctx, c, planned))
+	found.Warnings = append(fromAWS.Warnings, found.Warnings...)
 	return found, nil
 }
 
-// enforcePreflight refuses the changes that have a problem, so that nothing of the plan is begun, unless that is overridden.
-// An override covers these manifests and these kinds of problem. Which resource a problem is reported for changes during a rollout.
+// enforcePreflight refuses the changes that have a problem, which blocks the whole plan, unless a confirmation overrides that. An
+// override covers these manifests and these condition codes. It does not name resources, because the resource that a problem is
+// reported for changes during a rollout.
 func (p *Planned) enforcePreflight(c desired.Cluster, problems []preflight.Finding) {
 	if len(problems) == 0 {
 		return
@@ -61,7 +62,7 @@ func (p *Planned) enforcePreflight(c desired.Cluster, problems []preflight.Findi
 	}
 }
 
-// OverrideHint says how to override the preflight; empty unless that has refused the plan.
+// OverrideHint tells the user how to override the preflight. It returns "" unless the preflight has refused the plan.
 func (p Planned) OverrideHint() string {
 	override, found := p.confirmations.Find(confirm.Preflight)
 	if !found || override.Confirmed {
@@ -70,9 +71,9 @@ func (p Planned) OverrideHint() string {
 	return "if the preflight is wrong, override it once with " + override.Line()
 }
 
-// coming is what would happen: a replacement is a removal and a creation, and what is forbidden never
-// happens.
-func coming(plan diff.Plan) []preflight.Change {
+// toPreflightChanges converts a plan's changes for the preflight. A replacement becomes a deletion and a creation. Restores and
+// forbidden changes are left out.
+func toPreflightChanges(plan diff.Plan) []preflight.Change {
 	var changes []preflight.Change
 	for _, c := range plan.Changes {
 		change := preflight.Change{Ref: c.Ref, Want: c.Want, Have: c.Have}

@@ -24,41 +24,41 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Backend connects to clusters; access.Provider is the one.
+// A Backend connects to clusters. access.Provider implements it.
 type Backend interface {
-	// Planner reads a cluster, and Applier changes it for as long as the lease is held.
+	// Planner returns a planner for the cluster. Applier returns an applier that works for as long as the lease is held.
 	Planner(ctx context.Context, c desired.Cluster) (Planner, error)
 	Applier(ctx context.Context, c desired.Cluster, commit string, l *lease.Lease) (Applier, error)
-	// ClusterStore is the cluster's folder of Quorate's state.
+	// ClusterStore opens the cluster's folder of Quorate's state.
 	ClusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error)
-	// EvaluateChecks queries CloudWatch and Prometheus, and returns one result for each check, in their order.
+	// EvaluateChecks queries CloudWatch and Prometheus, and returns one result for each check, in the same order.
 	EvaluateChecks(ctx context.Context, c desired.Cluster, checks []rules.Check) []validation.CheckResult
-	// Events says who changed the cluster's resources.
+	// Events returns a function that finds out who changed the cluster's resources.
 	Events(ctx context.Context, c desired.Cluster) (drift.Events, error)
 }
 
-// Applier changes a cluster; [apply.Applier] does.
+// Applier changes a cluster. [apply.Applier] implements it.
 type Applier interface {
 	Run(ctx context.Context, in apply.Input) apply.Report
 	Recover(ctx context.Context, in apply.Input) apply.Report
 	MarkApplied(ctx context.Context, ids []string) error
 }
 
-// Config is what a [Reconciler] needs. All references are required.
+// Config configures a [Reconciler]. Backend, OnPlan, OnStep, Log and Now are required.
 type Config struct {
 	Backend Backend
 	// PlanOnly is for a service that never changes anything. CacheDir is where it keeps its drift history.
 	PlanOnly bool
 	CacheDir string
-	// OnPlan gets the plan before any of it is carried out, and OnStep each outcome, from several goroutines.
+	// OnPlan is called with each plan before it is applied. OnStep is called with each step's outcome, from several goroutines.
 	OnPlan func(Planned)
 	OnStep func(cluster string, o apply.Outcome)
 	Log    *slog.Logger
-	// Now is the clock by which cached responses age.
+	// Now returns the current time. It determines the age of cached responses.
 	Now func() time.Time
 }
 
-// A Reconciler takes clusters one step closer to their manifests. It keeps only caches, and is safe for concurrent use.
+// A Reconciler moves clusters toward their manifests. It holds only caches, and is safe for concurrent use.
 type Reconciler struct {
 	cfg Config
 	// exported has the revision of kops's output that was last saved, by configBase.
@@ -68,9 +68,10 @@ type Reconciler struct {
 	health     *healthCache
 }
 
-// New is called by sync.New, and by nothing else.
+// New returns a Reconciler, or an error if cfg lacks a required field. Only sync.New calls it.
 func New(cfg Config) (*Reconciler, error) {
-	if cfg.Backend == nil || cfg.OnPlan == nil || cfg.OnStep == nil || cfg.Log == nil || cfg.Now == nil {
+	hasCallbacks := cfg.OnPlan != nil && cfg.OnStep != nil && cfg.Now != nil
+	if cfg.Backend == nil || cfg.Log == nil || !hasCallbacks {
 		return nil, errors.New("reconcile.Config needs Backend, OnPlan, OnStep, Log and Now")
 	}
 	return &Reconciler{cfg: cfg, exported: new(sync.Map), quorumSeen: new(sync.Map), health: &healthCache{facts: map[healthKey]healthFacts{}}}, nil
@@ -81,27 +82,27 @@ type Request struct {
 	Cluster desired.Cluster
 	Commit  string
 	Source  Source
-	// Lease is the cluster's. Without one nothing is changed.
+	// Lease is the cluster's lease. If it is nil, nothing is changed.
 	Lease *lease.Lease
-	// Skip, if set, is why nothing can be planned, and becomes [Result.Err]. Cluster then needs only a name, a region
-	// and a configBase: its last accepted settings apply.
+	// Skip, if set, is the reason why the cluster cannot be planned, and becomes [Result.Err]. Cluster then needs only a name, a
+	// region and a configBase, and its last accepted settings are used.
 	Skip error
-	// Memo is that of the cluster's last result, or nil. With it, preflight and rehearsal run once per plan.
+	// Memo comes from the cluster's last result, or is nil. With a Memo, the preflight and the drain rehearsal run once per plan.
 	Memo *Memo
-	// Waited says that the reconcile only follows up on a wait, so that it may use the memo's cached responses.
+	// Waited is set if the reconcile only follows up on a wait. It may then use the Memo's cached responses.
 	Waited bool
 	// EtcdCompacted is [controlplane.MaintenancePolicy.Compacted]. It is only a cache, and may be nil.
 	EtcdCompacted map[string]int64
-	// Inventory is that of the cluster's account, if a reconcile that finds nothing to do is to leave a [Baseline].
+	// Inventory is the inventory of the cluster's AWS account. If it is set, a reconcile with nothing to do returns a [Baseline].
 	Inventory *inventory.Account
 
 	findBalancers func(context.Context) ([]string, error)
-	// cached is nil unless some responses of AWS come from the memo.
+	// cached is nil unless some AWS responses come from the Memo.
 	cached *cachedAttempt
 }
 
-// reconcile is the one path of every reconcile: plan, decide the mode, run what that allows, and build the status. Without
-// a plan, the cluster is still observed and repaired. The caller caches the facts of health.
+// reconcile plans, decides the mode, runs what the mode allows, and builds the status. Every reconcile goes through it. If there
+// is no plan, it still observes and repairs the cluster. The caller caches the returned health facts.
 func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, healthFacts) {
 	w, result := r.plan(ctx, req)
 	w.authorize(ctx, &result)
@@ -115,7 +116,7 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, health
 	switch {
 	case result.Err != nil && ctx.Err() != nil:
 	case result.Mode.Proceeds(), result.Mode == FinishInFlight && hasPlan:
-		w.apply(ctx, &result)
+		w.applyPlan(ctx, &result)
 		if result.Mode == Apply && req.cached == nil {
 			r.exportRendering(ctx, w)
 		}
@@ -138,8 +139,8 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, health
 	return result.WithStatus(), facts
 }
 
-// authorize decides the mode, and writes what must be on record before anything is changed.
-func (w work) authorize(ctx context.Context, r *Result) {
+// authorize sets the result's mode, and writes the records that must exist before anything is changed.
+func (w reconcileRun) authorize(ctx context.Context, r *Result) {
 	writable := w.Lease != nil && !w.cfg.PlanOnly
 	if writable && r.Err == nil && w.cached == nil {
 		r.Err = w.decideRestore(ctx, r)
@@ -148,13 +149,13 @@ func (w work) authorize(ctx context.Context, r *Result) {
 	if r.Err != nil || r.Mode == PlanOnly || !w.cached.mayWrite(r.Mode) {
 		return
 	}
-	if r.Err = w.prepare(ctx, *r); r.Err != nil {
-		r.Mode, r.Hold = decideMode(*r, writable) // the plan does not run without its records
+	if r.Err = w.saveRecords(ctx, *r); r.Err != nil {
+		r.Mode, r.Hold = decideMode(*r, writable) // the plan must not run without its records
 	}
 }
 
-// work is one reconcile that has a plan.
-type work struct {
+// reconcileRun holds the request and the clients of one reconcile.
+type reconcileRun struct {
 	Request
 	cfg     Config
 	planner Planner
@@ -163,10 +164,10 @@ type work struct {
 	tracker *drift.Tracker
 }
 
-// plan compares the manifests with AWS, and asks the rules. A panic in it becomes the result's error.
-func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Result) {
+// plan compares the manifests with AWS, and evaluates confirmations and approval rules. A panic becomes the result's error.
+func (r *Reconciler) plan(ctx context.Context, req Request) (w reconcileRun, result Result) {
 	defer condition.Recover(&result.Err)
-	w = work{Request: req, cfg: r.cfg}
+	w = reconcileRun{Request: req, cfg: r.cfg}
 	if req.Skip != nil {
 		return w, Result{Err: req.Skip}
 	}
@@ -176,23 +177,27 @@ func (r *Reconciler) plan(ctx context.Context, req Request) (w work, result Resu
 	if w, result.Err = r.connect(ctx, req); result.Err != nil {
 		return w, result
 	}
-	if result.Planned, result.Err = w.planFollowing(ctx); result.Err != nil {
+	if result.Planned, result.Err = w.planWithImageUpdates(ctx); result.Err != nil {
 		return w, result
 	}
-	if !req.cached.suffices(req.Memo, result.Planned) {
+	if !req.cached.isSufficient(req.Memo, result.Planned) {
 		return w, Result{Err: errNeedsFreshReads}
 	}
 	r.cfg.OnPlan(result.Planned)
 	if w.applier == nil {
-		result.Decision = onlyPlanned(result.Planned)
-	} else if result.Decision = requireConfirmation(req.Source, result.Planned); result.Decision == nil {
+		result.Decision = planOnlyDecision(result.Planned)
+		return w, result
+	}
+	result.Decision = requireConfirmation(req.Source, result.Planned)
+	if result.Decision == nil {
 		result.Decision = evaluateRules(ctx, req, result.Planned)
 	}
 	return w, result
 }
 
-func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err error) {
-	w = work{Request: req, cfg: r.cfg}
+// connect creates the planner and the drift tracker for a request, and the applier if the request may write.
+func (r *Reconciler) connect(ctx context.Context, req Request) (w reconcileRun, err error) {
+	w = reconcileRun{Request: req, cfg: r.cfg}
 	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
 		return w, err
 	}
@@ -211,8 +216,8 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w work, err erro
 	return w, err
 }
 
-// prepare writes what must be on record before anything is changed.
-func (w work) prepare(ctx context.Context, r Result) error {
+// saveRecords writes the drift history, the identity, the settings and the audit record before anything is changed.
+func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 	if !r.Planned.compared && !r.Planned.Plan.EndsCluster() {
 		return nil // kops refused the manifests
 	}
@@ -236,8 +241,8 @@ func (w work) prepare(ctx context.Context, r Result) error {
 	return w.resetEtcdRecord(ctx, r.Planned)
 }
 
-// apply runs the plan. In FinishInFlight mode, only what an earlier reconcile started goes on.
-func (w work) apply(ctx context.Context, r *Result) {
+// applyPlan runs the plan. In FinishInFlight mode, it only continues what an earlier reconcile started.
+func (w reconcileRun) applyPlan(ctx context.Context, r *Result) {
 	in := r.Planned.Input(w.Cluster)
 	if isGated(r.Decision) {
 		in.Paused = r.Hold
@@ -247,20 +252,22 @@ func (w work) apply(ctx context.Context, r *Result) {
 		return w.planner.Identity.SaveCreated(ctx, w.Cluster, changes)
 	}
 	in.SaveRestore = w.planner.restoreSaver(w.Cluster)
-	in.Checks, in.Maintenance = w.healthChecks(), w.maintenancePolicy(*r)
+	in.Checks = w.healthChecks()
+	in.Maintenance = w.maintenancePolicy(*r)
 	in.Progress = func(o apply.Outcome) { w.cfg.OnStep(w.Cluster.Name, o) }
 	r.Report = w.applier.Run(ctx, in)
 	if in.Restore.InProgress() && !r.Planned.restore.requested && len(topology.ControlPlaneGroups(in.Have)) > 0 {
-		r.Decision = nil // the restore does not depend on the plan, so the status is about the restore
+		r.Decision = nil // the restore continues even if the plan is blocked, so the status should report the restore
 	}
 	if in.Restore.InProgress() && r.Planned.restore.requested && r.Hold.Code == condition.Paused {
-		r.Report.Paused = r.Hold // the new request may be what the restore in progress waits for
+		r.Report.Paused = r.Hold // the running restore may be waiting for the new request, which the pause blocks
 	}
 	w.recordDriftEnd(ctx, r)
 }
 
-// healthChecks has one unknown check while the rules are invalid, so that a typo does not end a bake.
-func (w work) healthChecks() validation.Checks {
+// healthChecks returns the health checks of the cluster's environment. While quorate.yaml is invalid, they evaluate to a single
+// unknown result, so that a typo cannot end a bake period early.
+func (w reconcileRun) healthChecks() validation.Checks {
 	h, err := w.Source.HealthChecks(w.Cluster)
 	return validation.Checks{Bake: h.Bake, Evaluate: func(ctx context.Context) []validation.CheckResult {
 		if err != nil {
@@ -270,8 +277,9 @@ func (w work) healthChecks() validation.Checks {
 	}}
 }
 
-// mergeEarlierChecks takes one result for each check, and names the commit of those that quorate.yaml no longer has. An earlier
-// definition that cannot be evaluated yields to a newer one, so that a wrong address can be corrected during a rollout.
+// mergeEarlierChecks post-processes the results of checks, which are in the same order. A check from an earlier version of
+// quorate.yaml gets its commit added to the message. It is dropped if it cannot be evaluated and has a newer definition, so that
+// a wrong address can be corrected during a rollout.
 func mergeEarlierChecks(checks []rules.Check, results []validation.CheckResult) (merged []validation.CheckResult) {
 	for i, result := range results {
 		redefined := slices.ContainsFunc(checks[:i], func(c rules.Check) bool { return c.Name == result.Name })
@@ -286,16 +294,17 @@ func mergeEarlierChecks(checks []rules.Check, results []validation.CheckResult) 
 	return merged
 }
 
-// onlyPlanned keeps a plan from being carried out; nil if there is nothing that could be.
-func onlyPlanned(p Planned) *promotion.Decision {
+// planOnlyDecision returns a decision that blocks the plan because there is no applier. It returns nil if the plan is forbidden
+// or has nothing to apply.
+func planOnlyDecision(p Planned) *promotion.Decision {
 	if len(p.Plan.Forbidden()) > 0 || p.Plan.Empty() && p.Plan.UpgradeStep.Last() {
 		return nil
 	}
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
 }
 
-// Input is what an applier needs to carry out the plan, or a watcher to say what it would do. The cluster is that of the
-// manifests, which the plan may reach in several upgrade steps.
+// Input converts the plan into the input of an applier or a watcher. c is the cluster of the manifests. It differs from p.Cluster
+// during an intermediate upgrade step.
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Observed: apply.Observed{
@@ -304,13 +313,14 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 			Created: p.Identity.Identity.Created, Restore: p.LastRestore(), Stopped: c.Policy.Stopped || p.accepted.Stopped,
 		},
 		Target: apply.Target{
-			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.rolling(),
+			Want: p.Cluster.Topology, Plan: p.Plan, Steps: p.Steps, Status: p.Status, Rolling: p.rollingSettings(),
 			Maintenance: controlplane.MaintenancePolicy{Quotas: c.Policy.Etcd.Quotas},
 			Digest:      c.Digest, EndedHalts: p.endedHalts, Confirmations: c.Confirmations(),
 		},
-		Paused: p.pause(), Approved: p.accepted.Rolling,
+		Paused: p.pauseCondition(), Approved: p.accepted.Rolling,
 	}
 }
 
-// StaleRead is [apply.Input.StaleRead]: zero unless the plan lacks a resource that Quorate has just created.
+// StaleRead returns a condition if the observation lacks a resource that Quorate has just created, and otherwise zero. See
+// [apply.Input.StaleRead].
 func (p Planned) StaleRead() condition.Condition { return p.Input(p.Cluster).StaleRead() }

@@ -14,89 +14,92 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Kubernetes is what a plan asks the Kubernetes API of a cluster; [kube.Cluster] answers.
+// Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
 }
 
-// nodesLimit bounds the question for nodes: a Kubernetes that is down must not hold up its own repair.
-const nodesLimit = 20 * time.Second
+// listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
+const listNodesTimeout = 20 * time.Second
 
-// nodes are what Kubernetes knows of the instances, or why that is unknown.
-type nodes struct {
-	known map[string]kube.Node
-	err   error
+// nodeList holds the Kubernetes nodes by instance ID, or the error from listing them.
+type nodeList struct {
+	byInstance map[string]kube.Node
+	err        error
 }
 
-// nodes asks once for a plan. There is nothing to ask about a cluster without instances, or one
-// that ends or stops.
-func (p Planner) nodes(ctx context.Context, c desired.Cluster, instances []topology.Instance) nodes {
-	if p.Kubernetes == nil || len(instances) == 0 || c.Policy.Deletion || c.Policy.Stopped {
-		return nodes{}
+// listNodes lists the cluster's nodes, once per plan. It skips the request if the cluster has no instances, or is being deleted
+// or stopped.
+func (p Planner) listNodes(ctx context.Context, c desired.Cluster, instances []topology.Instance) nodeList {
+	isShuttingDown := c.Policy.Deletion || c.Policy.Stopped
+	if p.Kubernetes == nil || len(instances) == 0 || isShuttingDown {
+		return nodeList{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, nodesLimit)
+	ctx, cancel := context.WithTimeout(ctx, listNodesTimeout)
 	defer cancel()
-	known, err := p.Kubernetes.Nodes(ctx)
-	return nodes{known, err}
+	byInstance, err := p.Kubernetes.Nodes(ctx)
+	return nodeList{byInstance, err}
 }
 
-// marked says by instance id which nodes ask to be replaced.
-func (n nodes) marked() map[string]bool {
+// markedForUpdate returns, by instance ID, whether the node has the annotation kops.k8s.io/needs-update.
+func (n nodeList) markedForUpdate() map[string]bool {
 	marked := map[string]bool{}
-	for instance, node := range n.known {
+	for instance, node := range n.byInstance {
 		marked[instance] = node.Marked
 	}
 	return marked
 }
 
-// versions fills in which Kubernetes an instance runs where its template does not tell.
-func (n nodes) versions(instances []topology.Instance) []topology.Instance {
+// fillVersions returns a copy of instances in which a missing Kubernetes version is taken from the instance's node.
+func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instance {
 	instances = slices.Clone(instances)
 	for i, m := range instances {
-		instances[i].KubernetesVersion = cmp.Or(m.KubernetesVersion, n.known[m.ID].Version)
+		instances[i].KubernetesVersion = cmp.Or(m.KubernetesVersion, n.byInstance[m.ID].Version)
 	}
 	return instances
 }
 
-// rehearse says what reviewers should know before instances are replaced: which pods could not be moved from
-// them, or that none will be. A Kubernetes that does not answer is no reason to have no plan.
-func (p Planner) rehearse(ctx context.Context, planned *Planned, n nodes) {
+// rehearseDrains warns about the pods that could not be evicted from the instances that the plan replaces. Without access to
+// Kubernetes, it warns about that instead. It never fails the plan.
+func (p Planner) rehearseDrains(ctx context.Context, planned *Planned, n nodeList) {
 	var undrained, names []string
 	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.WithAddonRolls().Changes {
 		group, ok := change.Drains()
-		switch going := n.replacedBy(change); {
+		switch replaced := n.replacedBy(change); {
 		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
 		case p.Kubernetes == nil:
 			undrained = append(undrained, group.Name)
-		case len(going) > 0:
-			names, groups = append(names, change.Ref.Name), append(groups, kube.NodeGroup{Nodes: going, Settings: planned.rolling()[group.Ref()]})
+		case len(replaced) > 0:
+			names = append(names, change.Ref.Name)
+			groups = append(groups, kube.NodeGroup{Nodes: replaced, Settings: planned.rollingSettings()[group.Ref()]})
 		}
 	}
 	if len(undrained) > 0 {
-		fate := "they are not terminated without it, unless the Cluster has quorate.dev/cloud-only"
+		consequence := "they are not terminated without it, unless the Cluster has quorate.dev/cloud-only"
 		if isCloudOnly(planned.Cluster) {
-			fate = "without it they are terminated undrained"
+			consequence = "without it they are terminated undrained"
 		}
 		planned.Warnings = append(planned.Warnings, "no access to Kubernetes: whether the instances of "+strings.Join(undrained, ", ")+
-			" can be drained is unknown, and "+fate+"; give --keys-from-state or --kubeconfig")
+			" can be drained is unknown, and "+consequence+"; give --keys-from-state or --kubeconfig")
 	}
 	planned.rehearseGroups(ctx, p.Kubernetes, names, groups)
 }
 
 // replacedBy returns the nodes of the instances that a change terminates.
-func (n nodes) replacedBy(change diff.Change) []kube.Node {
-	var going []kube.Node
+func (n nodeList) replacedBy(change diff.Change) []kube.Node {
+	var replaced []kube.Node
 	for _, m := range change.Old {
-		if node, known := n.known[m.ID]; known {
-			going = append(going, node)
+		if node, known := n.byInstance[m.ID]; known {
+			replaced = append(replaced, node)
 		}
 	}
-	return going
+	return replaced
 }
 
-// rehearseGroups rehearses all groups at once, so that the pods are listed once.
+// rehearseGroups simulates draining the groups, and adds each obstacle to Blockers and Warnings. It handles all groups in one
+// call, so that pods are listed only once.
 func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []string, groups []kube.NodeGroup) {
 	if len(groups) == 0 {
 		return
@@ -118,7 +121,7 @@ func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []st
 	p.Warnings = append(p.Warnings, p.Blockers...)
 }
 
-// listBlockers says what the plan would wait for if it started now.
+// listBlockers returns the reasons why the plan would have to wait if it started now.
 func (p Planned) listBlockers() []string {
 	var blockers []string
 	if p.Cluster.Policy.Paused != "" {
@@ -131,7 +134,8 @@ func (p Planned) listBlockers() []string {
 		blockers = append(blockers, blocked.String())
 	}
 	for _, s := range p.Rollout.Stages {
-		if len(s.Instances) > 0 && len(s.Margins) > 0 && s.Margins[0].Voters == 1 && !p.Cluster.Rolling[s.Group].AllowDowntime {
+		replacesOnlyVoter := len(s.Instances) > 0 && len(s.Margins) > 0 && s.Margins[0].Voters == 1
+		if replacesOnlyVoter && !p.Cluster.Rolling[s.Group].AllowDowntime {
 			blockers = append(blockers, `the only control-plane node is not replaced until the Cluster has the annotation quorate.dev/allow-downtime: "true"`)
 		}
 	}

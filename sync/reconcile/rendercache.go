@@ -23,7 +23,8 @@ type storedRendering struct {
 	Archive  []byte `json:"archive"`
 }
 
-// importRendering ignores errors: then kops runs.
+// importRendering fills the local render cache from the state store. It ignores errors, because kops then renders the cluster
+// again.
 func (p Planner) importRendering(ctx context.Context, c desired.Cluster) {
 	if p.RenderCache == nil || p.RenderCache.IsCached(c.ConfigBase, c.Documents()) {
 		return
@@ -35,8 +36,8 @@ func (p Planner) importRendering(ctx context.Context, c desired.Cluster) {
 	}
 }
 
-// exportRendering tries once for each revision.
-func (r *Reconciler) exportRendering(ctx context.Context, w work) {
+// exportRendering saves the cluster's cached kops output in the state store. It tries only once per revision, and logs a failure.
+func (r *Reconciler) exportRendering(ctx context.Context, w reconcileRun) {
 	cache := w.planner.RenderCache
 	c := w.Cluster
 	if cache == nil {

@@ -31,31 +31,32 @@ type restoreState struct {
 	// loaded is set if log was read.
 	loaded bool
 	log    restore.Log
-	// requested is set if the manifests ask for a restore that has not started. main is its backup of etcd main.
+	// requested is set if the manifests ask for a restore that has not started. main is the backup chosen for etcd main.
 	requested bool
 	main      restore.Backup
-	// confirmation is the ID that confirms it. Otherwise unconfirmed says how to, or refusal why that would not help.
+	// confirmation is the ID that confirms the request. If there is none, unconfirmed explains how to confirm it, or refusal
+	// explains why it cannot run.
 	confirmation         string
 	unconfirmed, refusal condition.Condition
 	// next is the requested restore, unless it is refused.
 	next restore.Restore
-	// newRefusals are by ID, and not on record yet.
+	// newRefusals are the refusals that are not in the log yet, by confirmation ID.
 	newRefusals map[string]condition.Condition
-	// alert is zero unless etcd's data has changed unexpectedly. alertAccepted is set if this plan ends that.
+	// alert is zero unless etcd's data has changed unexpectedly. alertAccepted is set if a confirmation accepts that data.
 	alert         condition.Condition
 	alertAccepted bool
 }
 
-// active reports that a restore is requested or in progress. The cluster's API is then of no use to the plan.
-func (s restoreState) active() bool { return s.requested || s.log.Last().InProgress() }
+// isActive reports whether a restore is requested or in progress. Planning then does not use the Kubernetes API.
+func (s restoreState) isActive() bool { return s.requested || s.log.Last().InProgress() }
 
-// LastRestore is the cluster's newest restore; zero if it has had none.
+// LastRestore returns the cluster's newest restore, or the zero value if it has had none.
 func (p Planned) LastRestore() restore.Restore { return p.restore.log.Last() }
 
-// WasRestored reports whether the manifests ask for a restore that has been made before.
+// WasRestored reports whether the restore that the manifests ask for has already been run.
 func (p Planned) WasRestored() bool { return p.restore.log.Has(p.Cluster.Policy.Restore.Text) }
 
-// Restoring is zero unless a restore is in progress.
+// Restoring returns a condition if a restore is in progress, and otherwise zero.
 func (p Planned) Restoring() condition.Condition {
 	if last := p.LastRestore(); last.InProgress() {
 		return condition.Of(condition.RestoreInProgress, "backup", last.Backups[0].Name).Begun(last.Started)
@@ -63,7 +64,7 @@ func (p Planned) Restoring() condition.Condition {
 	return condition.Condition{}
 }
 
-// WaitingRestore is zero unless a restore is confirmed, and has not begun.
+// WaitingRestore returns a condition if a restore is confirmed but has not started, and otherwise zero.
 func (p Planned) WaitingRestore() condition.Condition {
 	if !p.restore.requested || p.restore.confirmation == "" {
 		return condition.Condition{}
@@ -71,8 +72,8 @@ func (p Planned) WaitingRestore() condition.Condition {
 	return condition.Of(condition.RestoreWaits, "backup", p.restore.main.Name)
 }
 
-// reviewRestore finds out whether the manifests ask for a restore, and whether that is confirmed. A request that was restored before
-// counts only with a new confirmation.
+// reviewRestore determines whether the manifests ask for a restore, and whether it is confirmed. A request that has already been
+// run counts only with a new confirmation.
 func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log, ledger *confirm.Ledger) (restoreState, error) {
 	s := restoreState{loaded: true, log: log}
 	request := c.Policy.Restore
@@ -84,8 +85,9 @@ func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed 
 		}
 		s.confirmation = verdict.Confirmed()
 		s.newRefusals = verdict.Refusals
-		if s.requested = isNew || s.confirmation != ""; s.requested && s.refusal.Code == "" {
-			s.unconfirmed = requestRestore(verdict, ledger)
+		s.requested = isNew || s.confirmation != ""
+		if s.requested && s.refusal.Code == "" {
+			s.unconfirmed = addRestoreRequests(verdict, ledger)
 		}
 	}
 	if s.confirmation == "" && !log.Last().InProgress() {
@@ -94,13 +96,16 @@ func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed 
 	return s, nil
 }
 
-// idInterval is how often a service that waits prints a new ID, so that its status does not change with every reconcile.
-const idInterval = 15 * time.Minute
+// restoreIDInterval is how often a waiting service prints a new confirmation ID. Otherwise its status would change with every
+// reconcile.
+const restoreIDInterval = 15 * time.Minute
 
-// reviewRequest sets s.main, or s.refusal.
+// reviewRequest chooses the backup of etcd main, and checks the given confirmation IDs against etcd's current situation. It sets
+// s.main, and s.refusal if the restore cannot run.
 func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed actual.State, s *restoreState) (verdict restore.Verdict, err error) {
 	var newest time.Time
-	if s.main, newest, s.refusal, err = p.chooseBackup(ctx, c, "main"); err != nil || s.refusal.Code != "" {
+	s.main, newest, s.refusal, err = p.chooseBackup(ctx, c, "main")
+	if err != nil || s.refusal.Code != "" {
 		return verdict, err
 	}
 	situation := p.observeSituation(ctx, c, observed, s.log)
@@ -108,7 +113,7 @@ func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed 
 	situation.LastBackup = newest
 	printAt := situation.Now
 	if p.drift != nil && p.drift.Role == drift.Service {
-		printAt = printAt.Truncate(idInterval)
+		printAt = printAt.Truncate(restoreIDInterval)
 	}
 	if verdict = situation.Review(printAt); verdict.Confirmed() == "" {
 		for _, id := range c.Policy.Confirm {
@@ -120,6 +125,7 @@ func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed 
 	return verdict, nil
 }
 
+// observeSituation collects the facts that a restore confirmation depends on: the etcd volumes and the state of quorum.
 func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log) restore.Situation {
 	s := restore.Situation{Scope: c.Confirmations(), Log: log}
 	s.QuorumSeen = slices.MaxFunc([]time.Time{log.Etcd.QuorumSeen, p.quorumSeen}, time.Time.Compare)
@@ -132,16 +138,18 @@ func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observ
 	return s
 }
 
-// observeQuorum calls quorum lost only on proof: most members have no volume or no instance, or one answers and has no leader.
+// observeQuorum returns the quorum state of etcd main. It reports a loss only with proof: no majority of the members has a volume
+// and a running instance, or a member responds and has no leader.
 func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed actual.State) restore.Quorum {
 	members := 0
 	running := 0
 	for _, v := range topology.EtcdVolumes(observed.Topology) {
-		runs := func(m topology.Instance) bool { return m.ID == observed.Facts.Holders[v.Ref()] && m.State == "running" }
 		if v.EtcdCluster != "main" {
 			continue
 		}
-		if members = len(v.Members); slices.ContainsFunc(observed.Instances, runs) {
+		members = len(v.Members)
+		isRunningHolder := func(m topology.Instance) bool { return m.ID == observed.Facts.Holders[v.Ref()] && m.State == "running" }
+		if slices.ContainsFunc(observed.Instances, isRunningHolder) {
 			running++
 		}
 	}
@@ -160,11 +168,13 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 	return restore.QuorumUnknown
 }
 
-// requestRestore lists the requests of the verdict, and returns the zero condition if one is confirmed.
-func requestRestore(verdict restore.Verdict, ledger *confirm.Ledger) condition.Condition {
+// addRestoreRequests adds the verdict's confirmation requests to the ledger. It returns a condition that explains how to confirm
+// the restore, or zero if the restore is confirmed.
+func addRestoreRequests(verdict restore.Verdict, ledger *confirm.Ledger) condition.Condition {
 	var first confirm.Request
 	for i, request := range verdict.Requests {
-		if request = ledger.Add(request); i == 0 {
+		request = ledger.Add(request)
+		if i == 0 {
 			first = request
 		}
 	}
@@ -191,7 +201,8 @@ func requestRestore(verdict restore.Verdict, ledger *confirm.Ledger) condition.C
 	return condition.Of(condition.RestoreUnconfirmed, "why", why, "otherwise", otherwise, "confirm", first.Value)
 }
 
-// RestoreRequests are the IDs that would confirm a restore of a backup of etcd main now. It needs neither kops nor valid manifests.
+// RestoreRequests returns the confirmation requests for restoring the given backup of etcd main now. It needs neither kops nor
+// valid manifests.
 func (p Planner) RestoreRequests(ctx context.Context, c desired.Cluster, backup string) ([]confirm.Request, error) {
 	observed, err := p.ObserveHealth(ctx, c)
 	if err != nil {
@@ -207,18 +218,19 @@ func (p Planner) RestoreRequests(ctx context.Context, c desired.Cluster, backup 
 	return situation.Review(situation.Now).Requests, nil
 }
 
-// confirmLoss gives up what a restore replaces anyway, and asks for a confirmation of the rest.
+// confirmLoss returns the function that decides whether lost resources may be recreated. Deleted resources need no confirmation
+// during a restore, nor do the volumes that the last restore replaced.
 func (s restoreState) confirmLoss(ledger *confirm.Ledger) identity.ConfirmLoss {
 	return func(loss identity.Loss) confirm.Request {
 		ids := slices.DeleteFunc(slices.Clone(loss.IDs), func(id string) bool {
-			return loss.Deleted && (s.active() || slices.Contains(s.log.Last().OldVolumes, id))
+			return loss.Deleted && (s.isActive() || slices.Contains(s.log.Last().OldVolumes, id))
 		})
 		return ledger.RequestOnce(confirm.GiveUpLost, loss.Effect, ids...)
 	}
 }
 
-// chooseBackup takes the named backup, or the newest one that is not after the request's time. Other etcd clusters than main
-// hold nothing that must match it, so they take their oldest backup if all are newer. newest is the time of the store's newest backup.
+// chooseBackup picks the backup of one etcd cluster for the requested restore; see findBackup. newest is the time of the store's
+// newest backup. refusal is set if no backup matches, or if another etcd-manager command is queued.
 func (p Planner) chooseBackup(ctx context.Context, c desired.Cluster, etcd string) (b restore.Backup, newest time.Time, refusal condition.Condition, err error) {
 	b = restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd)}
 	store, err := p.OpenBackups(ctx, b.Store)
@@ -243,7 +255,9 @@ func (p Planner) chooseBackup(ctx context.Context, c desired.Cluster, etcd strin
 	return b, all[len(all)-1].Time, refusal, nil
 }
 
-// findBackup returns -1 if there is none. which describes the one that was asked for.
+// findBackup returns the index of the named backup, or of the newest one that is not after the request's time, or -1. Etcd
+// clusters other than main need not be consistent with main, so they fall back to their oldest backup. which describes the
+// request for an error message.
 func findBackup(all []etcdbackup.Backup, request desired.RestoreRequest, etcd string, now time.Time) (index int, which string) {
 	if name := request.Backups[etcd]; name != "" {
 		return slices.IndexFunc(all, func(b etcdbackup.Backup) bool { return b.Name == name }), name
@@ -260,9 +274,11 @@ func findBackup(all []etcdbackup.Backup, request desired.RestoreRequest, etcd st
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// QueueRestore verifies the backups of the confirmed restore that a plan has, and records it. From then on, the process with the
-// cluster's lease carries it out. It changes nothing else, so it needs no lease. If a backup is not usable, it refuses the plan and
-// returns nil. confirmCommit is called last, and can prevent the restore by an error.
+// QueueRestore verifies the backups of the plan's confirmed restore, and adds the restore to the log. The process that holds the
+// cluster's lease then runs it. QueueRestore changes nothing else, so it needs no lease.
+//
+// If a backup is unusable, it refuses the plan and returns nil. confirmCommit is called last, and an error from it prevents the
+// restore.
 func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmCommit func(context.Context) error) error {
 	c := planned.Cluster
 	next := planned.restore.next
@@ -274,26 +290,28 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 		return fmt.Errorf("nothing was changed: cannot verify the backups: %w", err)
 	}
 	if refusal.Code != "" {
-		if planned.Plan.Refuse(restore.Ref(c.Name), refusal); refusal.Code == condition.RestoreBackupCorrupt {
-			planned.restore.newRefusals = map[string]condition.Condition{next.Confirmation: refusal} // or each reconcile would download it again
+		planned.Plan.Refuse(restore.Ref(c.Name), refusal)
+		if refusal.Code == condition.RestoreBackupCorrupt {
+			// Record the refusal, or every reconcile would download the backup again.
+			planned.restore.newRefusals = map[string]condition.Condition{next.Confirmation: refusal}
 		}
 		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.Restores() })
 		return nil
 	}
-	now, err := p.loadStored(ctx, c) // the verification may have taken minutes
-	switch why := now.paused(c.Policy.Paused); {
+	current, err := p.loadStored(ctx, c) // reload, because the verification may have taken minutes
+	switch why := current.pauseReason(c.Policy.Paused); {
 	case err != nil:
 		return err
 	case why != "":
 		return condition.Fail(condition.Of(condition.Paused, "why", why, "cluster", c.Name))
-	case len(now.restores.Restores) != len(planned.restore.log.Restores):
+	case len(current.restores.Restores) != len(planned.restore.log.Restores):
 		return errors.New("nothing was changed: another restore has just started")
 	}
 	if err := confirmCommit(ctx); err != nil {
 		return err
 	}
 	next.Phase = restore.Queued
-	next.Started = p.Now().Truncate(time.Second) // as launch times are
+	next.Started = p.Now().Truncate(time.Second) // it is compared with launch times, which are in whole seconds
 	if err := p.updateRestoreLog(ctx, c, func(log *restore.Log) error { log.Add(next); return nil }); err != nil {
 		return err
 	}
@@ -302,6 +320,8 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 	return nil
 }
 
+// verifyBackups verifies each backup of a restore, and stores its revision, key count and key sample in r. It returns a refusal
+// if a backup is missing or corrupt, or if there is no access to etcd.
 func (p Planner) verifyBackups(ctx context.Context, r *restore.Restore) (refusal condition.Condition, err error) {
 	if !p.CanProbeEtcd {
 		return condition.Of(condition.RestoreNeedsEtcd), nil
@@ -347,20 +367,21 @@ func (p Planner) updateRestoreLog(ctx context.Context, c desired.Cluster, change
 	return nil
 }
 
-// restoreSaver is [apply.Input.SaveRestore].
+// restoreSaver returns the function that saves a restore's progress in the log, for [apply.Input.SaveRestore].
 func (p Planner) restoreSaver(c desired.Cluster) func(context.Context, restore.Restore) error {
 	return func(ctx context.Context, r restore.Restore) error {
 		return p.updateRestoreLog(ctx, c, func(log *restore.Log) error { return log.Advance(r) })
 	}
 }
 
-// CancelRestore withdraws the restore of a confirmation if it is queued, or was never recorded. Otherwise the error wraps [restore.ErrBegun].
+// CancelRestore cancels the restore with the given confirmation ID if it is still queued, or was never recorded. Otherwise the
+// error wraps [restore.ErrBegun].
 func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmation string) error {
 	return p.restoreSaver(c)(ctx, restore.Restore{Confirmation: confirmation, Phase: restore.Canceled})
 }
 
 // decideRestore queues the requested restore if the plan may proceed, and records the IDs that are refused.
-func (w work) decideRestore(ctx context.Context, r *Result) error {
+func (w reconcileRun) decideRestore(ctx context.Context, r *Result) error {
 	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.EndsCluster() {
 		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
 			return err
@@ -378,7 +399,7 @@ func (w work) decideRestore(ctx context.Context, r *Result) error {
 	})
 }
 
-// LoadLastRestore reads the cluster's newest restore from the state store; zero if it has had none.
+// LoadLastRestore reads the cluster's newest restore from the state store. It returns the zero value if there has been none.
 func (p Planner) LoadLastRestore(ctx context.Context, c desired.Cluster) (restore.Restore, error) {
 	log, err := p.loadRestoreLog(ctx, c)
 	return log.Last(), err

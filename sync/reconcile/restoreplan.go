@@ -21,10 +21,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planRestore leaves the etcd volumes and all rollouts out of the plan while a restore is active, and adds the restore that is requested.
-// What is forbidden stays in it.
+// planRestore adds the requested restore to the plan. While a restore is active, it removes volume changes and rollouts from the
+// plan, but keeps forbidden changes.
 func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Planned) error {
-	if !planned.compared || !planned.restore.active() {
+	if !planned.compared || !planned.restore.isActive() {
 		planned.warnOfLostQuorum()
 		return nil
 	}
@@ -56,7 +56,7 @@ func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Pl
 	return nil
 }
 
-// warnOfLostQuorum is for a plan that gives up most volumes of an etcd cluster.
+// warnOfLostQuorum warns that a restore is needed if the plan recreates so many lost volumes that an etcd cluster has no quorum.
 func (p *Planned) warnOfLostQuorum() {
 	lost := map[string]int{}
 	for _, change := range p.Plan.Changes {
@@ -64,12 +64,14 @@ func (p *Planned) warnOfLostQuorum() {
 		if change.Effect != diff.Create || !slices.Contains(p.Identity.GivenUp, p.Identity.Identity.Volumes[v.Name]) {
 			continue
 		}
-		if lost[v.EtcdCluster]++; lost[v.EtcdCluster] == (len(v.Members)+1)/2 {
+		lost[v.EtcdCluster]++
+		if lost[v.EtcdCluster] == (len(v.Members)+1)/2 {
 			p.Plan.Warnings = append(p.Plan.Warnings, condition.Of(condition.RestoreNeeded, "etcd", v.EtcdCluster).String())
 		}
 	}
 }
 
+// findRestoreConflict returns why the manifests cannot be combined with the active restore, or the zero condition.
 func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 	isMoved := func(v topology.Volume) bool {
 		want, _ := topology.Find[topology.Volume](p.Cluster.Topology, v.Ref())
@@ -88,7 +90,8 @@ func (p Planned) findRestoreConflict(c desired.Cluster) condition.Condition {
 	return condition.Condition{}
 }
 
-// completeRestore sets planned.restore.next, or returns why the request is refused. It only lists the backup stores.
+// completeRestore builds the requested restore in planned.restore.next, or returns why it is refused. It lists the backup stores,
+// but downloads no backup.
 func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned *Planned) (refusal condition.Condition, err error) {
 	request := c.Policy.Restore
 	want := planned.Cluster.Topology
@@ -102,7 +105,7 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 		}
 	}
 	for _, etcd := range etcdNames(next.Volumes) {
-		b := planned.restore.main // the confirmation covers this one, so it is not chosen again
+		b := planned.restore.main // the confirmation covers this backup, so do not choose again
 		if etcd != "main" {
 			if b, _, refusal, err = p.chooseBackup(ctx, c, etcd); err != nil || refusal.Code != "" {
 				return refusal, err
@@ -113,13 +116,13 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 	}
 	deregistered := blockedGroups(planned.Images)
 	if why := findLostMajority(want, func(group topology.Ref) condition.Condition { return deregistered[group] }); why.Code != "" {
-		return why, nil // this is no prediction, so it cannot be overridden
+		return why, nil // this failure is certain, so unlike a preflight problem it cannot be overridden
 	}
 	planned.restore.next = next
 	return condition.Condition{}, nil
 }
 
-// findLostMajority is zero if most control-plane groups have no problem.
+// findLostMajority returns a condition if at least half of the control-plane groups have a problem, and otherwise zero.
 func findLostMajority(want topology.Topology, problemOf func(group topology.Ref) condition.Condition) condition.Condition {
 	groups := topology.ControlPlaneGroups(want)
 	var problems []condition.Condition
@@ -134,9 +137,9 @@ func findLostMajority(want topology.Topology, problemOf func(group topology.Ref)
 	return condition.Of(condition.RestoreCannotLaunch, "why", problems[0])
 }
 
-// checkWayBack is the preflight of a requested restore: most control-plane groups can launch on new volumes, and etcd-manager can
-// restore the backups. A zone that is down is only a warning.
-func (p Planner) checkWayBack(ctx context.Context, planned Planned) (found preflight.Findings, err error) {
+// preflightRestore checks that a requested restore can finish: a majority of the control-plane groups can launch with new
+// volumes, and etcd-manager can restore the backups. A problem in a minority of the zones is only a warning.
+func (p Planner) preflightRestore(ctx context.Context, planned Planned) (found preflight.Findings, err error) {
 	next := planned.restore.next
 	want := planned.Cluster.Topology
 	if next.Request == "" {
@@ -152,14 +155,14 @@ func (p Planner) checkWayBack(ctx context.Context, planned Planned) (found prefl
 				in.Changes = append(in.Changes, preflight.Change{Ref: v.Ref(), Want: v})
 			}
 		}
-		own, err := p.Preflight(ctx, in)
+		fromAWS, err := p.Preflight(ctx, in)
 		if err != nil {
 			return found, err
 		}
-		found.Warnings = append(found.Warnings, own.Warnings...)
-		if len(own.Problems) > 0 {
-			problems[group.Ref()] = own.Problems[0].Reason
-			found.Warnings = append(found.Warnings, group.Ref().String()+" would not start after the restore: "+own.Problems[0].Reason.Cause())
+		found.Warnings = append(found.Warnings, fromAWS.Warnings...)
+		if len(fromAWS.Problems) > 0 {
+			problems[group.Ref()] = fromAWS.Problems[0].Reason
+			found.Warnings = append(found.Warnings, group.Ref().String()+" would not start after the restore: "+fromAWS.Problems[0].Reason.Cause())
 		}
 	}
 	refusals := []condition.Condition{findLostMajority(want, func(group topology.Ref) condition.Condition { return problems[group] })}
@@ -172,7 +175,7 @@ func (p Planner) checkWayBack(ctx context.Context, planned Planned) (found prefl
 	return found, nil
 }
 
-// etcdNames lists main first.
+// etcdNames returns the names of the volumes' etcd clusters, with main first.
 func etcdNames(volumes []topology.Volume) []string {
 	names := []string{"main"}
 	for _, v := range volumes {
@@ -183,12 +186,12 @@ func etcdNames(volumes []topology.Volume) []string {
 	return names
 }
 
-// wantedEtcdVersion is the version in the cluster spec that kops writes for etcd-manager.
+// wantedEtcdVersion returns the etcd version from the cluster spec that kops writes for etcd-manager, or "" if there is none.
 func wantedEtcdVersion(want topology.Topology, c desired.Cluster, etcd string) string {
 	var spec struct{ EtcdVersion string }
 	for _, f := range topology.Of[topology.StoreFile](want) {
 		if url := c.BackupStore(etcd) + "/control/etcd-cluster-spec"; f.Path == url || strings.TrimRight(c.ConfigBase, "/")+"/"+f.Path == url {
-			_ = json.Unmarshal([]byte(f.Content), &spec) // kops wrote it
+			_ = json.Unmarshal([]byte(f.Content), &spec) // kops generated the file, so it is valid JSON
 		}
 	}
 	return spec.EtcdVersion
@@ -197,14 +200,15 @@ func wantedEtcdVersion(want topology.Topology, c desired.Cluster, etcd string) s
 const (
 	// firstManagerWithEtcdutl is the first release of etcd-manager that restores etcd 3.6 with etcdutl.
 	firstManagerWithEtcdutl = "v3.0.20260512"
-	// etcdForRestore is where that release, and those up to v3.0.20260707, expect the etcd that reads a backup of any 3.6. kops
-	// installs it from 1.34.3 and 1.35.1 on.
+	// etcdForRestore is the path of the etcd that reads any 3.6 backup, in etcd-manager releases from that one up to
+	// v3.0.20260707. kops installs it since 1.34.3 and 1.35.1.
 	etcdForRestore = "/opt/etcd-v3.6.11"
 )
 
 var managerRelease = regexp.MustCompile(`etcd-manager[a-z-]*:(v3\.0\.\d{8})`)
 
-// checkEtcdutl refuses a restore that etcd-manager would retry forever: etcdctl 3.6 cannot restore a snapshot.
+// checkEtcdutl refuses an etcd 3.6 restore if etcd-manager cannot use etcdutl. etcdctl 3.6 cannot restore a snapshot, so
+// etcd-manager would retry forever.
 func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition {
 	if semver.MajorMinor("v"+b.EtcdVersion) != "v3.6" {
 		return condition.Condition{}
@@ -222,7 +226,8 @@ func checkEtcdutl(want topology.Topology, b restore.Backup) condition.Condition 
 	return condition.Condition{}
 }
 
-// findEtcdutlProblem reads the pod manifest of etcd-manager.
+// findEtcdutlProblem checks whether etcd-manager's pod manifest supports an etcd 3.6 restore. If not, it returns why, and the
+// setting to change.
 func findEtcdutlProblem(manifest string) (why, fix string) {
 	release := managerRelease.FindStringSubmatch(manifest)
 	switch {

@@ -14,31 +14,32 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Result is what one reconcile did. Status says what that means; the other fields are the facts that it is built from.
+// Result describes one reconcile. Status is its summary, which is built from the other fields.
 type Result struct {
 	Status status.Status
 
 	Planned Planned
 	Report  apply.Report
-	// Decision is what the rules said of the plan; nil if they were not asked.
+	// Decision is the verdict of the confirmations and approval rules on the plan, or nil if they were not evaluated.
 	Decision *promotion.Decision
-	// Mode is what the reconcile was allowed to do, and Hold why that was not to carry out the plan.
+	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
 	Mode Mode
 	Hold condition.Condition
 	// Err is why there is no plan, or why it could not be started. Report may still have health and repairs.
 	Err error
-	// Cached says that some of AWS was not observed again, so that the result proves nothing about drift.
+	// Cached is set if some AWS responses came from a cache. The result then proves nothing about drift.
 	Cached bool
 	// Baseline is for the next checks of the cluster; nil unless there was nothing to do.
 	Baseline *Baseline
-	// Unchanged marks the result of [Reconciler.QuickCheck]. It has the cluster's health, its drift and its images. Of its resources
-	// it has only the etcd volumes and the instances. Reread is set if the reads that rotate were sent, too.
+	// Unchanged marks a result of [Reconciler.QuickCheck]. Such a result has the cluster's health, drift and images, but of its
+	// resources only the etcd volumes and the instances. Reread is set if the check also read the resources that AWS cannot list
+	// for a whole account.
 	Unchanged, Reread bool
-	// Memo is for the next [Request] of the cluster; nil unless a plan is being carried out.
+	// Memo is for the cluster's next [Request]. It is nil unless a plan is being applied.
 	Memo *Memo
 }
 
-// WithStatus returns the result with its Status built anew. Status.Health is kept, or else unknown.
+// WithStatus returns the result with its Status rebuilt from the other fields. Status.Health is kept, and defaults to unknown.
 func (r Result) WithStatus() Result {
 	p := r.Planned
 	in := status.Input{
@@ -50,7 +51,7 @@ func (r Result) WithStatus() Result {
 		Render:   func() render.Plan { return p.Render() },
 		Drift:    p.describeDrift(),
 		Proceeds: r.Mode.Proceeds(),
-		Pause:    p.pause(),
+		Pause:    p.pauseCondition(),
 		Report:   r.Report,
 		Restore:  p.Restoring(),
 		Warnings: p.DeregisteredImages(),
@@ -58,14 +59,14 @@ func (r Result) WithStatus() Result {
 		Images:   p.countImages(),
 		Stopped:  p.Stopped(),
 		Gone:     r.Err == nil && p.Gone(),
-		Awaits:   p.awaitKarpenter(),
-		Summary:  summarize(p, r.Report),
+		Awaits:   p.karpenterWait(),
+		Summary:  buildSummary(p, r.Report),
 	}
 	if in.Restore.Code == "" {
 		in.Restore = p.WaitingRestore()
 	}
 	for _, c := range p.Plan.Forbidden() {
-		in.Refusals = append(in.Refusals, refusal(c))
+		in.Refusals = append(in.Refusals, describeRefusal(c))
 	}
 	if len(in.Refusals) > 0 {
 		in.StaleRead = p.StaleRead()
@@ -90,7 +91,7 @@ func (r Result) WithStatus() Result {
 	return r
 }
 
-// isGated reports that the rules, or a missing confirmation, keep the plan from being carried out now.
+// isGated reports whether the approval rules or a missing confirmation currently block the plan.
 func isGated(d *promotion.Decision) bool { return d != nil && d.Answer != rules.Proceed }
 
 func describeFailure(err error) condition.Condition {
@@ -100,10 +101,11 @@ func describeFailure(err error) condition.Condition {
 	return apply.ReasonOf(err)
 }
 
-// listRegressions has the workloads that got worse with the latest rollout. That holds later environments back.
+// listRegressions returns a condition if workloads got worse during the latest rollout. That blocks promotion to later
+// environments.
 func listRegressions(report apply.Report, current health.Report) []condition.Condition {
 	if current.NeedsAttention() {
-		return nil // its findings say the same
+		return nil // the health findings already report it
 	}
 	summary := report.Health
 	if !summary.Observed || summary.RolloutActive || summary.Problem.Code == "" {

@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// launchSkew is how long after an instance's launch time Auto Scaling may date the activity that launched it.
+// launchSkew is how much later than an instance's launch time Auto Scaling may date the launch activity.
 const launchSkew = 30 * time.Second
 
-// isUnlaunchedUpgrade reports that the manifests take back a minor upgrade of Kubernetes that was only prepared: no API server was
-// launched with it, and etcd has its version. It makes a request only for a group that would be downgraded.
+// isUnlaunchedUpgrade reports whether the manifests revert a minor Kubernetes upgrade that never took effect: no API server was
+// launched with it, and etcd's version is unchanged. It calls AWS only for groups that would be downgraded.
 func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology, state actual.State) (bool, error) {
 	var prepared []topology.AutoScalingGroup
 	for _, have := range topology.Of[topology.AutoScalingGroup](state.Topology) {
@@ -40,14 +40,14 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 		if err != nil {
 			return false, fmt.Errorf("find out whether %s has launched an instance: %w", group.Ref(), err)
 		}
-		if limit := lastHarmlessLaunch(group.Ref(), state); limit.IsZero() || launch.Succeeded.After(limit) {
-			return false, nil // an instance that is gone by now may have run the newer version
+		if limit := lastOldVersionLaunch(group.Ref(), state); limit.IsZero() || launch.Succeeded.After(limit) {
+			return false, nil // an instance that has since been terminated may have run the newer version
 		}
 	}
 	return true, nil
 }
 
-// runsAtMost reports that an instance is known not to run a newer minor version than the group is to have.
+// runsAtMost reports whether the instance is known to run the group's desired minor version or an older one.
 func runsAtMost(m topology.Instance, want topology.AutoScalingGroup) bool {
 	if _, known := topology.Minor(m.KubernetesVersion); known {
 		return !isNewerMinor(m.KubernetesVersion, want.KubernetesVersion)
@@ -61,8 +61,9 @@ func isNewerMinor(version, than string) bool {
 	return aKnown && bKnown && a > b
 }
 
-// lastHarmlessLaunch is the time up to which a group has launched only the older version; zero if that is unknown.
-func lastHarmlessLaunch(group topology.Ref, state actual.State) time.Time {
+// lastOldVersionLaunch returns the time up to which the group is known to have launched only the older version, or the zero time.
+// It assumes that all current instances run the older version.
+func lastOldVersionLaunch(group topology.Ref, state actual.State) time.Time {
 	limit := repair.Read(state.Facts.Marks[group]).From.At
 	for _, m := range state.Instances {
 		if launched := m.Launched.Add(launchSkew); m.Group == group && launched.After(limit) {

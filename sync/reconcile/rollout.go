@@ -15,52 +15,53 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// unlearned is what an instance is expected to take until it does its work, before any has told: about half
-// of what its alarms allow for a planned replacement.
-const unlearned = 5 * time.Minute
+// defaultReadyDuration is the estimated time for an instance to become ready if none has been measured. It is about half of what
+// the alarms allow for a planned replacement.
+const defaultReadyDuration = 5 * time.Minute
 
-// rollout tells how the instances of a plan are replaced. Without a status of the control plane the members
-// of etcd are counted as the manifest wants them.
-func rollout(p Planned) render.Rollout {
+// describeRollout describes how the plan replaces instances, and estimates how long that takes. If the control plane was not
+// observed, it assumes the etcd members that the manifests describe.
+func describeRollout(p Planned) render.Rollout {
 	p = p.withAddonRolls()
 	seen := p.Status
 	out := render.Rollout{UpgradeStep: p.Plan.UpgradeStep}
-	margins := wantedMargins(p.Cluster.Topology)
+	voters := desiredVoters(p.Cluster.Topology)
 	if seen != nil {
-		margins = seenMargins(*seen)
+		voters = observedVoters(*seen)
 		out.QuorumLost = health.HasLostQuorum(seen.Observation())
 	}
-	ends := map[topology.Ref]int{}
-	canaries := map[topology.Role]int{}
+	// All times are in seconds from the start of the rollout.
+	stepEnds := map[topology.Ref]int{}
+	canaryEnds := map[topology.Role]int{}
 	for _, step := range p.Steps {
-		began := 0
+		elapsed := 0
 		for _, ref := range step.After {
-			began = max(began, ends[ref])
+			elapsed = max(elapsed, stepEnds[ref])
 		}
 		if group, ok := step.Change.Drains(); ok && !p.Cluster.Policy.Stopped {
-			s := p.stage(step, group)
+			s := p.describeStage(step, group)
 			if group.Role == topology.ControlPlane {
-				s.Margins = margins.takeOut(group.Ref())
-				s.Now = gateNow(seen, group.Ref(), len(out.Stages) == 0)
-				out.Members = margins.source
+				s.Margins = voters.marginsWithout(group.Ref())
+				s.Now = describeGateVerdict(seen, group.Ref(), len(out.Stages) == 0)
+				out.Members = voters.source
 			}
-			if first, exists := canaries[group.Role]; !exists {
-				canaries[group.Role] = began + min(s.Each, s.Seconds)
+			if canaryEnd, exists := canaryEnds[group.Role]; !exists {
+				canaryEnds[group.Role] = elapsed + min(s.Each, s.Seconds)
 			} else {
-				began = max(began, first) // a group that rolls in parallel still waits for the first one's canary
+				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel still waits for the first group's canary
 			}
 			out.Stages = append(out.Stages, s)
-			began += s.Seconds
+			elapsed += s.Seconds
 		}
-		ends[step.Change.Ref] = began
-		out.Seconds = max(out.Seconds, began)
+		stepEnds[step.Change.Ref] = elapsed
+		out.Seconds = max(out.Seconds, elapsed)
 	}
 	return out
 }
 
-// stage is the roll of one group, but for what it does to etcd.
-func (p Planned) stage(step order.Step, group topology.AutoScalingGroup) render.Stage {
-	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.Going{}, Order: step.Why, Gate: gateOf(group)}
+// describeStage describes the rolling update of one group. The caller adds its effect on etcd.
+func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
+	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.Going{}, Order: step.Why, Gate: describeGate(group)}
 	for _, m := range step.Change.Old {
 		if m.Warm() {
 			s.Warm++
@@ -71,22 +72,21 @@ func (p Planned) stage(step order.Step, group topology.AutoScalingGroup) render.
 	slices.SortFunc(s.Instances, func(a, b render.Going) int {
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
-	each, learned := readyAfter(p.State.Instances, group.Role)
+	each, samples := medianReadyDuration(p.State.Instances, group.Role)
 	limits := p.Cluster.Rolling[group.Ref()]
 	s.Each = render.Seconds(each)
-	s.Learned = learned
+	s.Learned = samples
 	s.Within = render.Seconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
-	turns := len(s.Instances)
+	batches := len(s.Instances)
 	if group.Role != topology.ControlPlane {
-		s.Pace, turns = p.pace(step.Change, limits, len(s.Instances))
+		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
 	}
-	s.Seconds = turns * s.Each
+	s.Seconds = batches * s.Each
 	return s
 }
 
-// readyAfter is the median of what instances of a role took until they did their work, and of how many that
-// is known.
-func readyAfter(instances []topology.Instance, role topology.Role) (typical time.Duration, learned int) {
+// medianReadyDuration returns the median time that instances of a role took to become ready, and the number of samples.
+func medianReadyDuration(instances []topology.Instance, role topology.Role) (typical time.Duration, samples int) {
 	var took []time.Duration
 	for _, m := range instances {
 		if m.Role == role && m.ReadyAfter > 0 {
@@ -94,44 +94,44 @@ func readyAfter(instances []topology.Instance, role topology.Role) (typical time
 		}
 	}
 	if len(took) == 0 {
-		return unlearned, 0
+		return defaultReadyDuration, 0
 	}
 	slices.Sort(took)
 	return took[len(took)/2], len(took)
 }
 
-// pace is how many instances of a group go at a time, and how many turns that takes.
-func (p Planned) pace(c diff.Change, limits topology.RollingUpdate, going int) (pace *render.Pace, turns int) {
+// estimatePace returns how many instances of a group are replaced at a time, and how many batches that takes.
+func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
 	members := topology.Members(c.Ref, p.State.Instances)
-	proven := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.Among(c.Old, m) })
+	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.Among(c.Old, m) })
 	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
 	pace.Surge, pace.Unavailable = limits.Pace(len(members))
 	if pace.SurgeOnly {
-		return pace, 0 // the operator who ends the instances decides how long that takes
+		return pace, 0 // the operator terminates the instances, so the duration is unknown
 	}
-	pace.Canary = !proven && going > 1
-	rest := going
+	pace.Canary = !hasUpdatedInstance && outdated > 1
+	rest := outdated
 	if pace.Canary {
-		turns = 1
-		rest = going - 1
+		batches = 1
+		rest = outdated - 1
 	}
-	width := pace.Surge + pace.Unavailable
-	turns += (rest + width - 1) / width
-	pace.Batches = turns
-	return pace, turns
+	batchSize := pace.Surge + pace.Unavailable
+	batches += (rest + batchSize - 1) / batchSize
+	pace.Batches = batches
+	return pace, batches
 }
 
-// gateOf is what has to hold before an instance of the group goes.
-func gateOf(group topology.AutoScalingGroup) string {
+// describeGate returns the precondition for terminating an instance of the group, as text for the plan.
+func describeGate(group topology.AutoScalingGroup) string {
 	if group.Role == topology.ControlPlane {
 		return "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh"
 	}
 	return "every control-plane node is ready"
 }
 
-// gateNow is the answer of the gate at this moment. The later control-plane nodes have to wait for the ones before in any
-// case.
-func gateNow(seen *controlplane.Status, group topology.Ref, first bool) string {
+// describeGateVerdict says whether the group's control-plane node could be terminated now. It returns "" if the control plane was
+// not observed, and for all stages but the first, which have to wait for earlier stages anyway.
+func describeGateVerdict(seen *controlplane.Status, group topology.Ref, first bool) string {
 	if seen == nil || !first {
 		return ""
 	}
@@ -142,22 +142,22 @@ func gateNow(seen *controlplane.Status, group topology.Ref, first bool) string {
 	return fmt.Sprintf("%s: %s", verdict.Answer, verdict.Reason)
 }
 
-// A voter is a member of an etcd cluster, on the instance of a group.
+// A voter is a voting member of an etcd cluster, with the Auto Scaling group of its instance.
 type voter struct {
 	etcd    string
 	group   topology.Ref
 	healthy bool
 }
 
-// margins are the voters of all etcd clusters, and who says so.
-type margins struct {
+// etcdVoters are the voters of all etcd clusters. source tells the user where the list comes from.
+type etcdVoters struct {
 	voters []voter
 	source string
 }
 
-// seenMargins are as etcd answered. Learners have no vote.
-func seenMargins(seen controlplane.Status) margins {
-	all := margins{source: "members as etcd answered at " + seen.At.UTC().Format(time.TimeOnly) + " UTC"}
+// observedVoters returns the voters that etcd reported. Learners are left out.
+func observedVoters(seen controlplane.Status) etcdVoters {
+	all := etcdVoters{source: "members as etcd answered at " + seen.At.UTC().Format(time.TimeOnly) + " UTC"}
 	for _, node := range seen.Nodes {
 		for _, member := range node.Members {
 			if !member.Learner {
@@ -168,11 +168,11 @@ func seenMargins(seen controlplane.Status) margins {
 	return all
 }
 
-// wantedMargins take every member that the manifest wants for a healthy one.
-func wantedMargins(want topology.Topology) margins {
-	all := margins{source: "members as the manifest wants them, all taken for healthy: etcd was not asked"}
-	free := func(topology.Volume) topology.Ref { return topology.Ref{} }
-	for group, volumes := range topology.SeatsOf(want, free) {
+// desiredVoters returns the members that the manifests describe, and assumes that all are healthy.
+func desiredVoters(want topology.Topology) etcdVoters {
+	all := etcdVoters{source: "members as the manifest wants them, all taken for healthy: etcd was not asked"}
+	unattached := func(topology.Volume) topology.Ref { return topology.Ref{} }
+	for group, volumes := range topology.SeatsOf(want, unattached) {
 		for _, v := range volumes {
 			all.voters = append(all.voters, voter{v.EtcdCluster, group, true})
 		}
@@ -180,9 +180,9 @@ func wantedMargins(want topology.Topology) margins {
 	return all
 }
 
-// takeOut is what happens to the margins while the control-plane node of the group is replaced. The gate lets it go only
-// when every other one has recovered, and it recovers itself, or the next one is not touched.
-func (m margins) takeOut(group topology.Ref) []render.Margin {
+// marginsWithout returns the number of healthy voters in each etcd cluster before, during and after the replacement of the
+// group's control-plane node. It assumes that all other voters are healthy, because the rollout waits for that.
+func (m etcdVoters) marginsWithout(group topology.Ref) []render.Margin {
 	voters := map[string]int{}
 	for _, v := range m.voters {
 		voters[v.etcd]++

@@ -42,7 +42,7 @@ func instancesOf(t *testing.T, workers int, edit func(i int, m *topology.Instanc
 
 func planned(t *testing.T, annotations string, have topology.Topology, instances []topology.Instance) Planned {
 	t.Helper()
-	p, err := Planner{Kops: sketchtest.New(t)}.compare(t.Context(), Planned{Cluster: versioned(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
+	p, err := Planner{Kops: sketchtest.New(t)}.computeDiff(t.Context(), Planned{Cluster: versioned(t, "v1.34.2", annotations), State: actual.State{Topology: have, Instances: instances}, At: noon}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 		}
 	})
 	p := planned(t, rollNow, have, instances)
-	got := rollout(p)
+	got := describeRollout(p)
 	full := []render.Margin{{Etcd: "events", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}, {Etcd: "main", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}}
 	master := brief{Role: topology.ControlPlane, Instances: 1, Each: 360, Seconds: 360, Learned: 2, Margins: full}
 	want := []brief{master, master, master, {
@@ -101,7 +101,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 
 func TestWithoutAnythingLearnedItIsAGuess(t *testing.T) {
 	have, instances := instancesOf(t, 3, func(int, *topology.Instance) {})
-	for _, s := range rollout(planned(t, rollNow, have, instances)).Stages {
+	for _, s := range describeRollout(planned(t, rollNow, have, instances)).Stages {
 		if s.Each != 300 || s.Learned != 0 {
 			t.Errorf("%+v", s)
 		}
@@ -110,7 +110,7 @@ func TestWithoutAnythingLearnedItIsAGuess(t *testing.T) {
 
 func TestAPlanThatReplacesNothingHasNoRollout(t *testing.T) {
 	have, instances := instancesOf(t, 3, func(int, *topology.Instance) {})
-	if got := rollout(planned(t, "", have, instances)); len(got.Stages) > 0 || got.Seconds > 0 {
+	if got := describeRollout(planned(t, "", have, instances)); len(got.Stages) > 0 || got.Seconds > 0 {
 		t.Errorf("%+v", got)
 	}
 }
@@ -122,7 +122,7 @@ func TestAProvenTemplateNeedsNoCanary(t *testing.T) {
 			m.Launched = noon
 		}
 	})
-	stages := rollout(planned(t, rollNow, have, instances)).Stages
+	stages := describeRollout(planned(t, rollNow, have, instances)).Stages
 	if pace := stages[len(stages)-1].Pace; pace.Canary || pace.Batches != 5 {
 		t.Errorf("%+v", pace)
 	}
@@ -141,10 +141,10 @@ func TestMarginsFollowTheOrder(t *testing.T) {
 	}{{"a", quorum.Healthy, false}, {"b", quorum.Unhealthy, false}, {"c", quorum.Healthy, false}, {"d", quorum.Healthy, true}} {
 		seen.Nodes = append(seen.Nodes, controlplane.Node{Group: group(m.zone), Members: []controlplane.Member{{Etcd: "main", Name: m.zone, Health: m.health, Learner: m.learner}}})
 	}
-	margins := seenMargins(seen)
+	margins := observedVoters(seen)
 	var got []string
 	for _, zone := range []string{"b", "a", "d", "c"} {
-		for _, m := range margins.takeOut(group(zone)) {
+		for _, m := range margins.marginsWithout(group(zone)) {
 			got = append(got, zone+": "+m.String())
 		}
 	}

@@ -5,8 +5,9 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-// classifySecurity compares the manifests with those in the state store, so that a pull request, quorate plan and the reconcile
-// after the merge all find the same. Manifests that were allowed to proceed have no findings: restoring them widens nothing.
+// classifySecurity adds the security-relevant changes to the plan. It compares the manifests with those in the state store, so
+// that a pull request, quorate plan and the reconcile after the merge all agree. Manifests that were already accepted have no
+// findings, because reapplying them grants no new access.
 func (p *Planned) classifySecurity(c desired.Cluster) {
 	if p.accepted.Digest == c.Digest {
 		return

@@ -26,27 +26,28 @@ func AcceptedSettings(ctx context.Context, store *state.Store) (s desired.Settin
 	return state.Get[desired.Settings](ctx, store, settingsDocument)
 }
 
-// stored is what the state store says of a cluster, apart from its identity.
-type stored struct {
+// storedState is what Quorate has stored about a cluster, apart from its identity.
+type storedState struct {
 	// accepted has no name if there are no accepted settings.
 	accepted desired.Settings
 	pause    *state.Pause
 	restores restore.Log
 }
 
-// loadStored fails for manifests that claim what belongs to another cluster, and then nothing else of their stores may be read.
-func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, err error) {
+// loadStored reads the cluster's accepted settings, restore log and pause. It fails if the manifests claim something that belongs
+// to another cluster. The caller must then read nothing else from the stores that they name.
+func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s storedState, err error) {
 	if c.ConfigBase == "" {
-		return s, nil // the plan reports that
+		return s, nil // planning reports a missing configBase later
 	}
 	store, err := p.Store(ctx, c)
 	if err != nil {
 		return s, err
 	}
-	var failed [3]error // the first one counts: they mostly have one cause
-	crash := awsapi.Together(func() error {
+	var failed [3]error // only the first is returned, because they usually share a cause
+	panicErr := awsapi.Together(func() error {
 		s.accepted, _, failed[0] = AcceptedSettings(awsapi.WithConfiguration(ctx), store)
-		// Accepted manifests have passed the check. Repairs without a plan have no checker: they use only the accepted settings.
+		// Accepted manifests have already been checked. Repairs without a plan have no Identity, and use only accepted settings.
 		if failed[0] == nil && p.Identity != nil && s.accepted.Digest != c.Digest {
 			failed[0] = p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c)
 		}
@@ -60,14 +61,14 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s stored, e
 	})
 	for _, err := range failed {
 		if err != nil {
-			return stored{accepted: s.accepted}, err
+			return storedState{accepted: s.accepted}, err
 		}
 	}
-	return s, crash
+	return s, panicErr
 }
 
-// paused joins the reason of the annotation with that of quorate pause; empty if there is neither.
-func (s stored) paused(annotation string) string {
+// pauseReason joins the reasons from quorate pause and from the annotation. It returns "" if the cluster is not paused.
+func (s storedState) pauseReason(annotation string) string {
 	switch {
 	case s.pause == nil:
 		return annotation
@@ -77,18 +78,19 @@ func (s stored) paused(annotation string) string {
 	return s.pause.String() + "; quorate.dev/paused: " + annotation
 }
 
-// saveSettings records the settings of manifests that proceed. Of others it records only a pause, which is always safe,
-// a waiting restore, the upgrade steps, and, for a cluster that has no record yet, how to reach it.
+// saveSettings records the manifests' settings as accepted in Apply mode. In other modes it records only a pause, which is always
+// safe, a waiting restore, the upgrade steps and, for a cluster without a record, the settings needed to connect to it.
 func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
 	next := planned.accepted
 	switch {
 	case mode == Apply:
 		next = c.Settings()
-		next.Rolling = planned.rolling()
+		next.Rolling = planned.rollingSettings()
 		next.PreviousAPI = planned.previousAPI(next)
 		next.Inventory = planned.nextInventory()
 		next.Annotations = c.Annotations()
-		next.Images, next.VolumeSizes = planned.imagePins(), planned.nextVolumeSizes()
+		next.Images = planned.imagePins()
+		next.VolumeSizes = planned.nextVolumeSizes()
 		next.Confirmations = planned.confirmations.Record(planned.At, c.Digest != planned.accepted.Digest)
 		next.KopsVersion = kopsVersionIn(planned.Cluster.Topology)
 	case next.Name == "":
@@ -103,7 +105,8 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	if planned.restore.requested {
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
-	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) { // also while the plan waits for a window or an approval
+	// Pin the upgrade steps even while the plan waits for a window or an approval.
+	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
 	if cmp.Equal(next, planned.accepted, cmpopts.EquateEmpty()) {
@@ -119,12 +122,13 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	})
 }
 
-// rolling has the pace of each group. One that the manifests no longer have keeps its last, for as long as it exists.
-func (p Planned) rolling() map[topology.Ref]topology.RollingUpdate {
+// rollingSettings returns the rolling update settings of each group. A group that is being deleted keeps its last accepted
+// settings for as long as it exists.
+func (p Planned) rollingSettings() map[topology.Ref]topology.RollingUpdate {
 	paces := map[topology.Ref]topology.RollingUpdate{}
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.State.Topology) {
 		if pace := p.accepted.Rolling[group.Ref()]; p.Plan.Change(group.Ref()).Effect == diff.Delete {
-			pace.SurgeOnly = false // the deletion asks for its instances to go
+			pace.SurgeOnly = false // a deletion must terminate the instances
 			pace.CloudOnly = isCloudOnly(p.Cluster)
 			paces[group.Ref()] = pace
 		}
@@ -137,7 +141,8 @@ func isCloudOnly(c desired.Cluster) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Rolling)), func(pace topology.RollingUpdate) bool { return pace.CloudOnly })
 }
 
-// previousAPI is [desired.Settings.PreviousAPI] for the settings that are about to be accepted.
+// previousAPI returns the [desired.Settings.PreviousAPI] to save with next. It keeps the old API endpoint until the plan is
+// empty.
 func (p Planned) previousAPI(next desired.Settings) *desired.APIEndpoint {
 	switch {
 	case p.Plan.Empty():

@@ -10,12 +10,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Stopped reports that the control plane is at zero because manifests asked for it: these, or the last accepted ones.
+// Stopped reports whether the control plane is scaled to zero because the current or the last accepted manifests ask for that.
 func (p Planned) Stopped() bool {
 	return apply.Observed{Have: p.State.Topology, Instances: p.State.Instances, Stopped: p.Cluster.Policy.Stopped || p.accepted.Stopped}.IsStopped()
 }
 
-// checkStop warns of a stop, and refuses it if a group could not be started again.
+// checkStop adds a warning if the plan stops the cluster. It refuses to stop a blocked group, which could not be started again.
 func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
 	if !p.Plan.Stops() {
 		return
@@ -28,8 +28,8 @@ func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
 	}
 }
 
-// refuseUpgrade refuses new versions and new etcd members if a control-plane node could not take its turn: the cluster
-// stops, or the image of an API server is deregistered. Workers would otherwise get ahead of it.
+// refuseUpgrade refuses version changes and new etcd members if the control plane cannot be rolled, because the cluster is
+// stopped or an API server's AMI is deregistered. Workers would otherwise be upgraded before the control plane.
 func (p *Planned) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 	changesEtcd := slices.ContainsFunc(p.Plan.Changes, func(c diff.Change) bool { return disruption.ChangesEtcdVersion(c) || disruption.AddsEtcdMembers(c) })
 	for _, want := range topology.Of[topology.AutoScalingGroup](p.Cluster.Topology) {

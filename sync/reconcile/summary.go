@@ -13,11 +13,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// DriftContext is the name under which the drift of a cluster is posted.
+// DriftContext returns the context of the commit status that reports a cluster's drift.
 func DriftContext(cluster string) string { return "quorate/drift/" + cluster }
 
-// summarize is [status.Status.Summary].
-func summarize(p Planned, report apply.Report) string {
+// buildSummary returns the text for [status.Status.Summary]. It is "" unless the applier is done.
+func buildSummary(p Planned, report apply.Report) string {
 	switch {
 	case report.State() != apply.Done:
 		return ""
@@ -25,7 +25,7 @@ func summarize(p Planned, report apply.Report) string {
 		return "applying " + p.Render().Summary() + "; nodes are replaced once the addon is updated"
 	case !p.Plan.Empty() || !p.Plan.UpgradeStep.Last():
 		return "applied " + p.Render().Summary() + "; checking again"
-	case len(p.DeregisteredImages()) > 0: // the commit is applied, and the remedy needs all the room
+	case len(p.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
 		return commitstatus.Describe(p.DeregisteredImages()[0])
 	case p.Gone():
 		return p.Ended() + "; remove the folder"
@@ -43,8 +43,8 @@ func summarize(p Planned, report apply.Report) string {
 	return text + describeCaveats(p, report)
 }
 
-// awaitKarpenter is set if an upgrade step is done, apart from the nodes that Karpenter replaces.
-func (p Planned) awaitKarpenter() condition.Condition {
+// karpenterWait returns a condition if an upgrade step is done except for the nodes that Karpenter replaces, and otherwise zero.
+func (p Planned) karpenterWait() condition.Condition {
 	hasKarpenter := slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" })
 	if hasKarpenter && p.Plan.Empty() && !p.Plan.UpgradeStep.Last() {
 		return condition.Of(condition.KarpenterLags)
@@ -52,7 +52,7 @@ func (p Planned) awaitKarpenter() condition.Condition {
 	return condition.Condition{}
 }
 
-// describeCaveats lists what a success does not cover.
+// describeCaveats returns the notes to append to the summary of a successful reconcile. Each starts with "; ".
 func describeCaveats(p Planned, report apply.Report) string {
 	text := describeEtcdUsage(report)
 	if last := p.LastRestore(); last.Phase == restore.Finished && last.Request == p.Cluster.Policy.Restore.Text {
@@ -71,17 +71,18 @@ func describeCaveats(p Planned, report apply.Report) string {
 	case len(newer) == 0:
 	case newer[0].Code == condition.ImageUpdateWaits:
 		text += "; a newer image waits: " + p.imageWait.String()
-	default: // the whole sentence would be cut before its remedy
+	default: // the full condition would be truncated before its remedy
 		text += "; a newer image exists: set quorate.dev/refresh-image"
 	}
 	return text
 }
 
-// describeEtcdUsage has no exact number, so that the status is not posted again and again.
+// describeEtcdUsage returns warnings about etcd's storage quota, each starting with "; ". It omits exact numbers, so that the
+// commit status is not posted again for every change in size.
 func describeEtcdUsage(report apply.Report) (text string) {
 	for _, u := range report.EtcdUsage() {
 		switch {
-		case u.NoSpace: // a service that may repair it reports no success
+		case u.NoSpace: // only reached if the service may not repair it; otherwise it reports no success
 			text += "; etcd " + u.Name + " rejects writes (NOSPACE): see quorate check"
 		case u.Warning.Code != "":
 			text += "; " + u.Warning.String()
@@ -90,12 +91,12 @@ func describeEtcdUsage(report apply.Report) (text string) {
 	return text
 }
 
-// Gone reports whether a cluster was to be deleted, and nothing of it is left.
+// Gone reports whether the cluster's deletion is complete.
 func (p Planned) Gone() bool {
 	return p.Plan.EndsCluster() && p.Plan.Empty() && len(p.Plan.Instances) == 0
 }
 
-// Ended tells what is left of a cluster that is gone.
+// Ended describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
 func (p Planned) Ended() string {
 	snapshots := 0
 	others := []string{}

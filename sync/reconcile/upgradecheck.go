@@ -27,9 +27,9 @@ var ErrNoKubernetes = errors.New("no access to Kubernetes; give --keys-from-stat
 // upgradeCheckTimeout keeps an API server that hangs from delaying the plan.
 const upgradeCheckTimeout = 30 * time.Second
 
-// checkUpgrade warns of what a minor upgrade would break or wait for: removed APIs that are in use, and whatever blocks the
-// drain of any worker, also of those that only a later upgrade step replaces. It reports whether it could reach Kubernetes.
-func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *Planned, seen nodes) (reached bool) {
+// checkUpgrade warns about what a minor upgrade would break or wait for: removed APIs that are in use, and obstacles to draining
+// any worker, including those that only a later upgrade step replaces. It reports whether the check ran and reached Kubernetes.
+func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) (reached bool) {
 	if !planned.minorUpgrade || planned.Plan.Empty() {
 		return false
 	}
@@ -37,14 +37,14 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *P
 	defer cancel()
 	wanted, _ := topology.Minor(c.KubernetesVersion)
 	api, err := p.OpenUpgradeAPI(ctx)
-	if err = cmp.Or(err, seen.err); err != nil {
+	if err = cmp.Or(err, nodeInfo.err); err != nil {
 		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err))
 		return false
 	}
 	var servers []string
 	workers := map[string]kube.NodeGroup{}
 	for _, m := range planned.State.Instances {
-		node, joined := seen.known[m.ID]
+		node, joined := nodeInfo.byInstance[m.ID]
 		switch {
 		case m.Gone() || m.Warm():
 		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
@@ -63,7 +63,8 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *P
 	return true
 }
 
-// describeRemovedAPIs leaves out the APIs that the wanted minor version still serves.
+// describeRemovedAPIs returns a warning for each API in use that the wanted minor version no longer serves, and one more if some
+// API servers could not be queried.
 func describeRemovedAPIs(d kube.Deprecations, wanted, servers int) (warnings []string) {
 	for _, api := range d.APIs {
 		if removed, known := topology.Minor(api.RemovedRelease); known && removed <= wanted {

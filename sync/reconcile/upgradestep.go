@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// upgradeStepText is how statuses begin while an upgrade step is in progress; empty without one.
+// upgradeStepText returns the prefix for status texts during an upgrade step, or "" if there is no step.
 func (p Planned) upgradeStepText() string {
 	if p.Plan.UpgradeStep == nil {
 		return ""
@@ -26,35 +26,35 @@ func (p Planned) upgradeStepText() string {
 	return fmt.Sprintf("upgrade step %d of %d, to %s: ", p.Plan.UpgradeStep.Number, p.Plan.UpgradeStep.Of, p.Plan.UpgradeStep.Version)
 }
 
-// kubeletLag is how many minor versions a kubelet may be older than the API servers (Kubernetes
-// documentation, "Version Skew Policy"; it was two before 1.28). It may never be younger.
-const kubeletLag = 3
+// maxKubeletSkew is how many minor versions a kubelet may be older than the API servers. It must never be newer. See "Version
+// Skew Policy" in the Kubernetes documentation; the limit was two before 1.28.
+const maxKubeletSkew = 3
 
-// climb is the way of a cluster's versions, as seen in one moment.
-type climb struct {
+// upgradePath computes the next Kubernetes upgrade step from one observation of a cluster. Its ints are minor versions.
+type upgradePath struct {
 	want      desired.Cluster
 	have      topology.Topology
 	instances []topology.Instance
 	wanted    int
-	// least and most are the oldest and the youngest minor version of the API servers; a group that has no
-	// instance counts as what its next one will run.
-	least, most int
-	// next is the youngest minor version that every group may go to.
-	next int
-	// running are the versions of API servers, and of groups that have none.
+	// oldest and newest are the lowest and highest minor versions of the API servers. For oldest, a group without instances
+	// counts with the version that its next instance will run.
+	oldest, newest int
+	// maxNext is the highest minor version that every API server group may be upgraded to now.
+	maxNext int
+	// running has the full versions of the API servers, and of the API server groups without instances.
 	running []string
 }
 
-// minorsOnTheWay lists the minor versions between that of the oldest API server and the wanted one, and reports whether the wanted
-// one is newer at all.
-func minorsOnTheWay(want desired.Cluster, have topology.Topology, instances []topology.Instance) (minors []int, upgrade bool) {
-	c := climb{have: have, instances: instances, least: math.MaxInt, next: math.MaxInt}
-	c.survey()
+// intermediateMinors returns the minor versions strictly between the oldest API server's and the wanted one. upgrade reports
+// whether the wanted minor version is newer at all.
+func intermediateMinors(want desired.Cluster, have topology.Topology, instances []topology.Instance) (minors []int, upgrade bool) {
+	path := upgradePath{have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
+	path.scanAPIServers()
 	wanted, known := topology.Minor(want.KubernetesVersion)
-	if !known || c.least >= wanted {
+	if !known || path.oldest >= wanted {
 		return nil, false
 	}
-	for minor := c.least + 1; minor < min(wanted, c.least+maxUpgradeSteps); minor++ {
+	for minor := path.oldest + 1; minor < min(wanted, path.oldest+maxUpgradeSteps); minor++ {
 		minors = append(minors, minor)
 	}
 	return minors, true
@@ -63,8 +63,9 @@ func minorsOnTheWay(want desired.Cluster, have topology.Topology, instances []to
 // maxUpgradeSteps bounds the work for a mistyped version.
 const maxUpgradeSteps = 20
 
-// resolveUpgradeSteps picks a version for each minor: the manifest's, the one that an earlier reconcile pinned, the one that reviewers
-// saw, or else the channel's. So a change of the channel moves no upgrade that was reviewed or merged.
+// resolveUpgradeSteps picks a full version for each minor version. In order of preference, it takes the one in the manifests, the
+// one that an earlier reconcile pinned, the one that reviewers saw, or the channel's recommendation. A change to the channel
+// therefore does not affect an upgrade that was already reviewed or merged.
 func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, minors []int, pinned map[int]string) (map[int]string, error) {
 	steps := map[int]string{}
 	load := sync.OnceValues(func() (channel.Channel, error) { return p.Channel.Load(ctx, c.Channel()) })
@@ -85,158 +86,158 @@ func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, min
 	return steps, nil
 }
 
-// nextUpgradeStep finds the version that a cluster goes to now, which is the manifest's own as long as that is one minor
-// version away. It returns the cluster at that version, the upgrade step if the whole way has more than one, and
-// why which groups stay as they are meanwhile. Where the upgrade path is unknown the manifest's own version is
-// returned: the plan refuses what is not possible.
+// nextUpgradeStep picks the Kubernetes version to plan for now. It returns the cluster at that version, the upgrade step (nil if
+// the upgrade has only one), and the groups that this step leaves unchanged, each with the reason. If it cannot determine an
+// upgrade path, it returns the cluster unchanged, and the plan refuses whatever is not possible.
 func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []topology.Instance) (desired.Cluster, *diff.UpgradeStep, map[topology.Ref]string) {
-	c := climb{want: want, have: have, instances: instances, least: math.MaxInt, next: math.MaxInt}
+	path := upgradePath{want: want, have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
 	var known bool
-	if c.wanted, known = topology.Minor(want.KubernetesVersion); !known {
+	if path.wanted, known = topology.Minor(want.KubernetesVersion); !known {
 		return want, nil, nil
 	}
-	c.survey()
-	if c.least >= c.wanted {
-		return want, nil, nil // its version is unknown, or already the wanted one
+	path.scanAPIServers()
+	if path.oldest >= path.wanted {
+		return want, nil, nil // the running version is unknown, or is already the wanted one
 	}
-	to := min(max(c.next, c.most), c.wanted)
-	if c.laggard(to) {
-		to = max(c.least, c.most)
+	to := min(max(path.maxNext, path.newest), path.wanted)
+	if path.anyKubeletLags(to) {
+		to = max(path.oldest, path.newest)
 	}
-	if to == c.wanted {
-		return want, c.upgradeStep(to), c.deferred(to)
+	if to == path.wanted {
+		return want, path.upgradeStep(to), path.deferredGroups(to)
 	}
-	at, problems := want.At(c.version(to))
+	at, problems := want.At(path.stepVersion(to))
 	if len(problems) > 0 {
 		return want, nil, nil
 	}
-	return at, c.upgradeStep(to), c.deferred(to)
+	return at, path.upgradeStep(to), path.deferredGroups(to)
 }
 
-// survey checks the API servers. A group without an instance goes nowhere before it has one again: its
-// instance would be of the version after next, and no API server ever of the next. Nor does one with an instance of
-// unknown version: it may be the one before.
-func (c *climb) survey() {
-	for _, group := range topology.Of[topology.AutoScalingGroup](c.have) {
+// scanAPIServers sets oldest, newest, maxNext and running. A group without instances must stay at its version until it has one,
+// or its next instance would skip a minor version. The same applies to a group with an instance of unknown version, which may
+// still run the previous one.
+func (path *upgradePath) scanAPIServers() {
+	for _, group := range topology.Of[topology.AutoScalingGroup](path.have) {
 		if group.Role != topology.ControlPlane && group.Role != topology.APIServer {
 			continue
 		}
-		members := c.of(group.Ref())
-		stays := len(members) == 0
+		members := path.activeInstances(group.Ref())
+		mustStay := len(members) == 0
 		for _, m := range members {
 			minor, known := topology.Minor(m.KubernetesVersion)
 			if !known {
-				stays = true
+				mustStay = true
 				continue
 			}
-			c.least = min(c.least, minor)
-			c.most = max(c.most, minor)
-			c.next = min(c.next, minor+1)
-			c.running = append(c.running, m.KubernetesVersion)
+			path.oldest = min(path.oldest, minor)
+			path.newest = max(path.newest, minor)
+			path.maxNext = min(path.maxNext, minor+1)
+			path.running = append(path.running, m.KubernetesVersion)
 		}
-		if minor, known := topology.Minor(group.KubernetesVersion); known && stays {
-			c.least = min(c.least, minor)
-			c.next = min(c.next, minor)
-			c.running = append(c.running, group.KubernetesVersion)
+		if minor, known := topology.Minor(group.KubernetesVersion); known && mustStay {
+			path.oldest = min(path.oldest, minor)
+			path.maxNext = min(path.maxNext, minor)
+			path.running = append(path.running, group.KubernetesVersion)
 		}
 	}
 }
 
-// of lists the instances of a group that are not on their way out.
-func (c climb) of(group topology.Ref) []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(c.instances), func(m topology.Instance) bool {
-		return m.Group != group && m.Detached != group || m.Gone() || m.Warm()
+// activeInstances returns a group's instances, including detached ones. It omits those that are terminating or in the warm pool.
+func (path upgradePath) activeInstances(group topology.Ref) []topology.Instance {
+	return slices.DeleteFunc(slices.Clone(path.instances), func(m topology.Instance) bool {
+		isMember := m.Group == group || m.Detached == group
+		return !isMember || m.Gone() || m.Warm()
 	})
 }
 
-// laggard reports whether some kubelet would be too old for API servers of that minor version.
-func (c climb) laggard(minor int) bool {
-	return c.karpenterLags(minor) || slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](c.have), func(g topology.AutoScalingGroup) bool {
-		return g.Role == topology.Worker && c.lags(g.Ref(), minor)
+// anyKubeletLags reports whether any kubelet would be too old for API servers of the given minor version.
+func (path upgradePath) anyKubeletLags(minor int) bool {
+	return path.karpenterLags(minor) || slices.ContainsFunc(topology.Of[topology.AutoScalingGroup](path.have), func(g topology.AutoScalingGroup) bool {
+		return g.Role == topology.Worker && path.groupLags(g.Ref(), minor)
 	})
 }
 
-// karpenterLags reports the same of Karpenter's nodes, and of those that it would launch now. Only Kubernetes knows what
-// they run: without access to it, they are taken to run what the state store says.
-func (c climb) karpenterLags(minor int) bool {
-	old := func(version string) bool {
-		is, known := topology.Minor(version)
-		return known && minor-is > kubeletLag
+// karpenterLags reports whether Karpenter's nodes, or those that it would launch now, would be too old for API servers of the
+// given minor version. Without access to Kubernetes, the nodes are assumed to run the version in the state store.
+func (path upgradePath) karpenterLags(minor int) bool {
+	isTooOld := func(version string) bool {
+		kubeletMinor, known := topology.Minor(version)
+		return known && minor-kubeletMinor > maxKubeletSkew
 	}
-	for _, f := range topology.Of[topology.StoreFile](c.have) {
-		if old(topology.BootVersion(f.Files())) {
+	for _, f := range topology.Of[topology.StoreFile](path.have) {
+		if isTooOld(topology.BootVersion(f.Files())) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() && old(m.KubernetesVersion) })
+	return slices.ContainsFunc(path.instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() && isTooOld(m.KubernetesVersion) })
 }
 
-// lags reports whether an instance of the group is too old for API servers of that minor version; one whose
-// version is unknown counts as such.
-func (c climb) lags(group topology.Ref, minor int) bool {
-	return slices.ContainsFunc(c.of(group), func(m topology.Instance) bool {
-		is, _ := topology.Minor(m.KubernetesVersion)
-		return minor-is > kubeletLag
+// groupLags reports whether an instance of the group is too old for API servers of the given minor version. An instance of
+// unknown version counts as too old.
+func (path upgradePath) groupLags(group topology.Ref, minor int) bool {
+	return slices.ContainsFunc(path.activeInstances(group), func(m topology.Instance) bool {
+		kubeletMinor, _ := topology.Minor(m.KubernetesVersion)
+		return minor-kubeletMinor > maxKubeletSkew
 	})
 }
 
-// version is the version of an upgrade step. One that all API servers are at already is no reason to replace them for
-// a patch.
-func (c climb) version(minor int) string {
-	if minor == c.wanted {
-		return c.want.KubernetesVersion
+// stepVersion returns the full version for the upgrade step to a minor version. If the API servers already run that minor
+// version, it returns their newest patch version, so that they are not replaced only for a patch.
+func (path upgradePath) stepVersion(minor int) string {
+	if minor == path.wanted {
+		return path.want.KubernetesVersion
 	}
-	if minor > c.least {
-		return c.want.UpgradeSteps[minor]
+	if minor > path.oldest {
+		return path.want.UpgradeSteps[minor]
 	}
-	there := slices.DeleteFunc(slices.Clone(c.running), func(v string) bool {
-		is, _ := topology.Minor(v)
-		return is != minor
+	candidates := slices.DeleteFunc(slices.Clone(path.running), func(v string) bool {
+		runningMinor, _ := topology.Minor(v)
+		return runningMinor != minor
 	})
-	return slices.MaxFunc(there, func(a, b string) int { return semver.Compare(withV(a), withV(b)) })
+	return slices.MaxFunc(candidates, func(a, b string) int { return semver.Compare(withV(a), withV(b)) })
 }
 
-// upgradeStep counts from where the oldest instances are; workers are often left behind on the way. It is nil for a
-// way of one step.
-func (c climb) upgradeStep(to int) *diff.UpgradeStep {
-	from := c.least
-	for _, group := range topology.Of[topology.AutoScalingGroup](c.have) {
-		for _, m := range c.of(group.Ref()) {
+// upgradeStep describes the step to the given minor version. It returns nil if the upgrade has only one step. Steps are numbered
+// from the oldest instance's version, because workers often stay behind during the upgrade.
+func (path upgradePath) upgradeStep(to int) *diff.UpgradeStep {
+	from := path.oldest
+	for _, group := range topology.Of[topology.AutoScalingGroup](path.have) {
+		for _, m := range path.activeInstances(group.Ref()) {
 			if minor, known := topology.Minor(m.KubernetesVersion); known && group.Role == topology.Worker {
 				from = min(from, minor)
 			}
 		}
 	}
-	from = min(from, to-1) // behind by an unknown number of versions
-	if c.wanted-from < 2 && to == c.wanted {
+	from = min(from, to-1) // an instance of unknown version is at least one version behind
+	if path.wanted-from < 2 && to == path.wanted {
 		return nil
 	}
-	h := &diff.UpgradeStep{Number: max(1, to-from), Of: c.wanted - from, Version: withV(c.version(to))}
-	for minor := to + 1; minor < c.wanted; minor++ {
-		h.Next = append(h.Next, withV(cmp.Or(c.want.UpgradeSteps[minor], fmt.Sprintf("1.%d", minor))))
+	step := &diff.UpgradeStep{Number: max(1, to-from), Of: path.wanted - from, Version: withV(path.stepVersion(to))}
+	for minor := to + 1; minor < path.wanted; minor++ {
+		step.Next = append(step.Next, withV(cmp.Or(path.want.UpgradeSteps[minor], fmt.Sprintf("1.%d", minor))))
 	}
-	if to < c.wanted {
-		h.Next = append(h.Next, withV(c.want.KubernetesVersion))
+	if to < path.wanted {
+		step.Next = append(step.Next, withV(path.want.KubernetesVersion))
 	}
-	return h
+	return step
 }
 
-// withV is a version as Kubernetes writes it.
+// withV returns the version with a "v" prefix.
 func withV(version string) string { return "v" + strings.TrimPrefix(version, "v") }
 
-// deferred are the groups of workers that an upgrade step leaves alone.
-func (c climb) deferred(to int) map[topology.Ref]string {
+// deferredGroups returns the worker groups that the step to the given minor version leaves unchanged, each with the reason.
+func (path upgradePath) deferredGroups(to int) map[topology.Ref]string {
 	deferred := map[topology.Ref]string{}
-	for _, group := range topology.Of[topology.AutoScalingGroup](c.want.Topology) {
+	for _, group := range topology.Of[topology.AutoScalingGroup](path.want.Topology) {
 		if group.Role != topology.Worker {
 			continue
 		}
-		_, there := c.have.Get(group.Ref())
+		_, exists := path.have.Get(group.Ref())
 		switch {
-		case !there:
-			deferred[group.Ref()] = "it is created when all API servers run " + withV(c.want.KubernetesVersion) + ", because a kubelet must not be newer than the API servers"
-		case to < c.wanted && !c.lags(group.Ref(), to+1):
-			deferred[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", kubeletLag)
+		case !exists:
+			deferred[group.Ref()] = "it is created when all API servers run " + withV(path.want.KubernetesVersion) + ", because a kubelet must not be newer than the API servers"
+		case to < path.wanted && !path.groupLags(group.Ref(), to+1):
+			deferred[group.Ref()] = fmt.Sprintf("its instances stay as they are in this upgrade step, and follow in a later one: kubelets may be %d minor versions older than the API servers", maxKubeletSkew)
 		}
 	}
 	return deferred

@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ZoneLoss is what the loss of each zone would cost the cluster as it is in AWS. It is empty if it has no etcd volumes yet.
+// ZoneLoss returns the impact of losing each availability zone on the cluster as it is in AWS. It returns nil if the cluster has
+// no etcd volumes yet.
 func (p Planned) ZoneLoss() []zoneloss.Impact {
 	if len(topology.EtcdVolumes(p.State.Topology)) == 0 {
 		return nil
@@ -17,7 +18,8 @@ func (p Planned) ZoneLoss() []zoneloss.Impact {
 	return zoneloss.Assess(p.State.Topology, p.State.Facts.Desired)
 }
 
-// warnOfZoneLoss compares AWS with what the plan would make of it, so that what the plan keeps counts on both sides.
+// warnOfZoneLoss warns if the plan makes the cluster less resilient to the loss of a zone. It applies the changes to the observed
+// topology, so that resources which the plan keeps count both before and after.
 func (p *Planned) warnOfZoneLoss() {
 	if p.Plan.Empty() || p.Plan.EndsCluster() {
 		return
@@ -34,7 +36,7 @@ func (p *Planned) warnOfZoneLoss() {
 		}
 	}
 	after, err := topology.New(slices.Collect(maps.Values(resources))...)
-	if err != nil { // something that stays refers to what the plan deletes
+	if err != nil { // a kept resource refers to one that the plan deletes
 		after = p.Cluster.Topology
 	}
 	if warning := zoneloss.Regressions(p.ZoneLoss(), zoneloss.Assess(after, p.State.Facts.Desired)); warning != "" {

@@ -12,50 +12,55 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// program matches the accounts of programs, which say what others let them say.
-var program = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
+// botAccountPattern matches the names of bot accounts. Their approvals do not count, because other users control what a bot
+// posts.
+var botAccountPattern = regexp.MustCompile(`\[bot\]$|^(project|group)_\d+_bot(_|$)`)
 
-// mayApprove says why a user's approval does not count for this pull request, whatever they may do at the host.
-func (h hearing) mayApprove(who string) string {
+// approverRefusal returns the reason why a user cannot approve this pull request, whatever their role on the Git host. It returns
+// an empty string if there is none.
+func (cc commandContext) approverRefusal(user string) string {
 	switch {
-	case strings.EqualFold(who, h.pr.Author):
+	case strings.EqualFold(user, cc.pr.Author):
 		return "you cannot approve your own pull request"
-	case program.MatchString(who), strings.EqualFold(who, h.ours[commentName].Author):
+	case botAccountPattern.MatchString(user), strings.EqualFold(user, cc.ownComments[commentName].Author):
 		return "a bot cannot approve; ask a reviewer"
 	}
 	return ""
 }
 
-func (s *Service) approve(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
-	saw, why := h.shownTo(c)
-	if own := h.mayApprove(c.Author); own != "" {
-		why = own
+// runApprove handles "/quorate approve" and returns the reply. The author of the comment must have seen a valid plan of every
+// cluster.
+func (s *Service) runApprove(ctx context.Context, cc commandContext, c host.Comment, cmd command) (string, error) {
+	seen, refusal := cc.checkPlanWasSeen(c)
+	if approverRefusal := cc.approverRefusal(c.Author); approverRefusal != "" {
+		refusal = approverRefusal
 	}
-	if why != "" {
-		return span(why), nil
+	if refusal != "" {
+		return codeSpan(refusal), nil
 	}
-	if unseen := saw.lacks(h.p.clusters()); len(unseen) > 0 {
-		return fmt.Sprintf("there is no plan of %s that can be applied; approve when there is one.", spans(unseen)), nil
+	if unseen := seen.missingPlans(cc.state.clusterNames()); len(unseen) > 0 {
+		return fmt.Sprintf("there is no plan of %s that can be applied; approve when there is one.", codeSpanList(unseen)), nil
 	}
-	if err := s.note(h, approval.Approval{By: c.Author, At: c.At, Comment: c.ID}, saw); err != nil {
+	if err := s.storeApprovals(cc, approval.Approval{By: c.Author, At: c.At, Comment: c.ID}, seen); err != nil {
 		return "", err
 	}
-	if err := s.audit(ctx, h, c, cmd, h.p.clusters()...); err != nil {
+	if err := s.auditCommand(ctx, cc, c, cmd, cc.state.clusterNames()...); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("approved %s at `%.12s`. The approval is withdrawn if the manifests change, or if you edit or delete your comment.", spans(h.p.clusters()), h.pr.Head), nil
+	return fmt.Sprintf("approved %s at `%.12s`. The approval is withdrawn if the manifests change, or if you edit or delete your comment.", codeSpanList(cc.state.clusterNames()), cc.pr.Head), nil
 }
 
-// note keeps an approval of everything that the pull request touches.
-func (s *Service) note(h hearing, a approval.Approval, saw shown) error {
-	for _, ch := range h.p.touched.changes {
+// storeApprovals stores one copy of approval a for each cluster that the pull request changes. seen has the plans that the
+// reviewer saw.
+func (s *Service) storeApprovals(cc commandContext, a approval.Approval, seen commentMetadata) error {
+	for _, ch := range cc.state.impact.changes {
 		a.Cluster = ch.name
 		a.Manifest = ch.want.Digest
-		a.Plan = saw.plans[ch.name]
+		a.Plan = seen.plans[ch.name]
 		a.CoversUnapplied = a.Plan != "" && !ch.behind
-		a.PullRequest = h.pr.Number
-		a.Head = h.pr.Head
-		a.Author = h.pr.Author
+		a.PullRequest = cc.pr.Number
+		a.Head = cc.pr.Head
+		a.Author = cc.pr.Author
 		if err := s.cfg.Approvals.Add(a); err != nil {
 			return err
 		}
@@ -63,89 +68,91 @@ func (s *Service) note(h hearing, a approval.Approval, saw shown) error {
 	return nil
 }
 
-// takeApprovals keeps approvals that were given in the host's own way, for just this head, by reviewers who may
-// write; and takes back what no longer stands, whichever way it was given.
-func (s *Service) takeApprovals(ctx context.Context, h hearing, comments []host.Comment) error {
-	reviews, err := s.cfg.Host.Reviews(ctx, h.pr.Number)
+// syncApprovals stores the Git host's native approvals of the current head from reviewers with write access. It then revokes the
+// stored approvals, native or by comment, that are no longer valid.
+func (s *Service) syncApprovals(ctx context.Context, cc commandContext, comments []host.Comment) error {
+	reviews, err := s.cfg.Host.Reviews(ctx, cc.pr.Number)
 	if err != nil {
 		return err
 	}
 	roles := map[string]host.Role{}
-	role := func(who string) (host.Role, error) {
-		known, asked := roles[who]
-		if asked {
+	lookUpRole := func(user string) (host.Role, error) {
+		known, cached := roles[user]
+		if cached {
 			return known, nil
 		}
-		r, err := s.cfg.Host.Role(ctx, who)
-		roles[who] = r
+		r, err := s.cfg.Host.Role(ctx, user)
+		roles[user] = r
 		return r, err
 	}
 	for _, r := range reviews {
-		if !r.Approved || r.Commit != h.pr.Head || h.mayApprove(r.Author) != "" {
+		if !r.Approved || r.Commit != cc.pr.Head || cc.approverRefusal(r.Author) != "" {
 			continue
 		}
-		may, err := role(r.Author)
+		role, err := lookUpRole(r.Author)
 		if err != nil {
 			return err
 		}
-		if may < host.Write {
+		if role < host.Write {
 			continue
 		}
 		// Unlike a comment, a review names its commit, so one from the same second as the plan cannot be meant for an earlier head.
-		saw, why := h.shownTo(host.Comment{At: r.At.Add(time.Nanosecond)})
-		if why != "" {
-			saw = shown{} // they saw the files, and no plan
+		seen, refusal := cc.checkPlanWasSeen(host.Comment{At: r.At.Add(time.Nanosecond)})
+		if refusal != "" {
+			seen = commentMetadata{} // the reviewer saw the files, but not the plan
 		}
-		if err := s.note(h, approval.Approval{By: r.Author, At: r.At}, saw); err != nil {
+		if err := s.storeApprovals(cc, approval.Approval{By: r.Author, At: r.At}, seen); err != nil {
 			return err
 		}
 	}
-	return s.recall(h, comments, reviews, role)
+	return s.revokeInvalidApprovals(cc, comments, reviews, lookUpRole)
 }
 
-// recall takes back the approvals of this pull request that no longer stand as they were given: the comment is
-// gone or says something else, the review was withdrawn, changes were asked for since, or who gave it may no
-// longer write.
-func (s *Service) recall(h hearing, comments []host.Comment, reviews []host.Review, role func(string) (host.Role, error)) error {
-	for _, a := range s.cfg.Approvals.ForPullRequest(h.pr.Number) {
-		may, err := role(a.By)
+// revokeInvalidApprovals removes the pull request's stored approvals that are no longer valid, or whose reviewer has lost write
+// access.
+func (s *Service) revokeInvalidApprovals(cc commandContext, comments []host.Comment, reviews []host.Review, lookUpRole func(string) (host.Role, error)) error {
+	for _, a := range s.cfg.Approvals.ForPullRequest(cc.pr.Number) {
+		role, err := lookUpRole(a.By)
 		if err != nil {
 			return err
 		}
-		if may >= host.Write && stillValid(a, comments, reviews) {
+		if role >= host.Write && isApprovalValid(a, comments, reviews) {
 			continue
 		}
 		if err := s.cfg.Approvals.Remove(a); err != nil {
 			return err
 		}
-		s.cfg.Log.Info("approval taken back", "number", h.pr.Number, "by", a.By, "cluster", a.Cluster)
+		s.cfg.Log.Info("approval taken back", "number", cc.pr.Number, "by", a.By, "cluster", a.Cluster)
 	}
 	return nil
 }
 
-func stillValid(a approval.Approval, comments []host.Comment, reviews []host.Review) bool {
-	given := slices.ContainsFunc(comments, func(c host.Comment) bool {
+// isApprovalValid reports whether the comment or review that gave an approval still exists unchanged, and the reviewer has not
+// requested changes since.
+func isApprovalValid(a approval.Approval, comments []host.Comment, reviews []host.Review) bool {
+	sourceExists := slices.ContainsFunc(comments, func(c host.Comment) bool {
 		return a.Comment == c.ID && !c.Edited && strings.EqualFold(c.Author, a.By)
 	})
 	for _, r := range reviews {
 		if !strings.EqualFold(r.Author, a.By) {
 			continue
 		}
-		given = given || a.Comment == 0 && r.Approved && r.Commit == a.Head
+		isSourceReview := a.Comment == 0 && r.Approved && r.Commit == a.Head
+		sourceExists = sourceExists || isSourceReview
 		if !r.Approved && !r.At.Before(a.At) {
 			return false
 		}
 	}
-	return given
+	return sourceExists
 }
 
-// edited says that our comment is not as we wrote it last. What an earlier process wrote, and what a host had no
-// room for, this process cannot tell.
-func (p *pull) edited(plan host.Comment) bool {
-	const roomOfAll = 60_000
-	if p.told == "" || len(p.told) > roomOfAll {
+// wasCommentEdited reports whether the plan comment differs from what this process last wrote. It returns false if it cannot
+// tell: an earlier process wrote the comment, or the Git host may have truncated it.
+func (p *pullState) wasCommentEdited(plan host.Comment) bool {
+	const maxUntruncatedBytes = 60_000
+	if p.lastComment == "" || len(p.lastComment) > maxUntruncatedBytes {
 		return false
 	}
 	_, body, _ := strings.Cut(strings.ReplaceAll(plan.Body, "\r\n", "\n"), "\n")
-	return strings.TrimSpace(body) != strings.TrimSpace(p.told)
+	return strings.TrimSpace(body) != strings.TrimSpace(p.lastComment)
 }

@@ -15,36 +15,38 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// maxGoodbyes is how often it is tried to hear what was said before a pull request was closed.
-const maxGoodbyes = 20
+// maxFinalCheckAttempts limits the attempts to process the last comments of a closed pull request.
+const maxFinalCheckAttempts = 20
 
-// maxTracked bounds the open pull requests that are saved: strangers can open any number.
+// maxTracked limits how many open pull requests are persisted, because untrusted users can open any number.
 const maxTracked = 2000
 
-// endClosed ends what was begun on pull requests that are no longer open, also those that were closed while no
-// service ran: earlier comments are still read, and no status stays pending.
-func (s *Service) endClosed(ctx context.Context, open map[int]host.PullRequest) {
+// finishClosedPulls cleans up after pull requests that are no longer open, including those closed while no service was running.
+// It processes their remaining comments and makes sure that no commit status stays pending.
+func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullRequest) {
 	for number, pr := range s.tracked {
-		if _, still := open[number]; still || s.deferPoll(number) {
+		if _, isOpen := open[number]; isOpen || s.deferPoll(number) {
 			continue
 		}
-		if err := s.goodbye(kopsbin.ForPullRequest(ctx, pr.Fork), pr); err != nil {
+		if err := s.runFinalCheck(kopsbin.ForPullRequest(ctx, pr.Fork), pr); err != nil {
 			s.cfg.Log.Warn("closed pull request: what was said there last is not heard yet", "number", number, "error", err)
-			if s.pulls[number].goodbyes++; s.pulls[number].goodbyes < maxGoodbyes || ctx.Err() != nil {
+			s.pulls[number].finalCheckAttempts++
+			if s.pulls[number].finalCheckAttempts < maxFinalCheckAttempts || ctx.Err() != nil {
 				continue
 			}
 		}
-		s.forget(number)
+		s.forgetPull(number)
 	}
 	for _, number := range slices.Sorted(maps.Keys(s.pulls)) {
-		if _, still := open[number]; !still && !s.deferPoll(number) && s.pulls[number].goodbyes == 0 {
-			s.forget(number)
+		if _, isOpen := open[number]; !isOpen && !s.deferPoll(number) && s.pulls[number].finalCheckAttempts == 0 {
+			s.forgetPull(number)
 		}
 	}
-	s.endPending(ctx, open)
+	s.failAbandonedStatuses(ctx, open)
 }
 
-func (s *Service) forget(number int) {
+// forgetPull drops the state of a closed pull request. Its commands may still be polled for a while; see [Service.keepListening].
+func (s *Service) forgetPull(number int) {
 	s.keepListening(number)
 	delete(s.pulls, number)
 	s.schedule.Settles(strconv.Itoa(number))
@@ -54,31 +56,32 @@ func (s *Service) forget(number int) {
 	}
 }
 
-// goodbye hears a pull request as it was checked last. Where it was merged to is not
-// checked, for there everything of it is done.
-func (s *Service) goodbye(ctx context.Context, pr host.PullRequest) error {
-	p := cmp.Or(s.pulls[pr.Number], &pull{})
-	if p.seen.Head != pr.Head {
-		p = &pull{goodbyes: p.goodbyes}
+// runFinalCheck processes the remaining commands and approvals of a closed pull request. It uses the head and base from the last
+// check, because the current base already contains a merged pull request and would show no changes.
+func (s *Service) runFinalCheck(ctx context.Context, pr host.PullRequest) error {
+	p := cmp.Or(s.pulls[pr.Number], &pullState{})
+	if p.lastSeen.Head != pr.Head {
+		p = &pullState{finalCheckAttempts: p.finalCheckAttempts}
 		s.pulls[pr.Number] = p
 		var err error
-		if p.touched, err = s.between(ctx, pr, s.mayPlan(pr, p)); err != nil { // the mirror may be new
+		if p.impact, err = s.computeImpact(ctx, pr, s.mayPlan(pr, p)); err != nil { // the mirror may be new
 			for _, ref := range []string{pr.HeadRef, "refs/heads/" + pr.Base} {
-				_, _ = s.cfg.Repository.Fetch(ctx, ref) // the head may be on the branch by now, and its ref gone
+				_, _ = s.cfg.Repository.Fetch(ctx, ref) // the head's ref may be gone, with its commit now on the branch
 			}
-			p.touched, err = s.between(ctx, pr, s.mayPlan(pr, p))
+			p.impact, err = s.computeImpact(ctx, pr, s.mayPlan(pr, p))
 		}
 		if err != nil {
 			return err
 		}
-		p.seen = pr
+		p.lastSeen = pr
 	}
 	p.closed = true
 	return s.runCommands(ctx, pr, p)
 }
 
-// endPending gives a final status to abandoned plans.
-func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest) {
+// failAbandonedStatuses sets pending plan statuses to error if their commit is no longer the head of a pull request or merge
+// group.
+func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.PullRequest) {
 	heads := map[string]bool{}
 	for _, pr := range open {
 		heads[pr.Head] = true
@@ -90,8 +93,10 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 		heads[group.listed.Head] = true
 	}
 	for _, status := range s.cfg.Pending() {
-		if ours := status.Context == rollUp || status.Context == rollUp+"@"+s.cfg.Shard || strings.HasPrefix(status.Context, rollUp+"/"); ours && !heads[status.Commit] {
-			s.post(ctx, commitstatus.Status{
+		isRollUp := status.Context == rollUpContext || status.Context == rollUpContext+"@"+s.cfg.Shard
+		isClusterStatus := strings.HasPrefix(status.Context, rollUpContext+"/")
+		if (isRollUp || isClusterStatus) && !heads[status.Commit] {
+			s.postStatuses(ctx, commitstatus.Status{
 				Commit: status.Commit, Context: status.Context, State: commitstatus.Error,
 				Description: commitstatus.Describe(condition.Of(condition.NeverPlanned)),
 			})
@@ -99,8 +104,8 @@ func (s *Service) endPending(ctx context.Context, open map[int]host.PullRequest)
 	}
 }
 
-// track saves an open pull request as it was checked last.
-func (s *Service) track(pr host.PullRequest) error {
+// trackPull persists an open pull request as of its last check.
+func (s *Service) trackPull(pr host.PullRequest) error {
 	pr.Updated = time.Time{} // it changes with every comment, and nothing depends on it
 	if _, known := s.tracked[pr.Number]; !known && len(s.tracked) >= maxTracked {
 		return nil

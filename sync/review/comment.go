@@ -16,96 +16,103 @@ import (
 )
 
 const (
-	// commentName finds our comment again.
+	// commentName identifies the plan comment among the service's comments.
 	commentName = "plan"
-	// roomForPlans is shared by the plans of one comment, in bytes: GitHub takes 65,536 characters in all.
-	roomForPlans = 50_000
-	// maxListed bounds the problems that are listed one by one.
+	// maxPlanBytes is the space that all plans in one comment share. GitHub limits a comment to 65,536 characters.
+	maxPlanBytes = 50_000
+	// maxListed limits the number of items in a list, such as problems or cluster names.
 	maxListed = 50
-	// maxSpan bounds a text from a manifest, from AWS or from a person, in characters.
+	// maxSpan limits a text that comes from a manifest, from AWS or from a user, in characters.
 	maxSpan = 400
-	// maxNote bounds a sentence of ours, with what it lists.
+	// maxNote limits a note below a plan's summary, in characters.
 	maxNote = 1500
 )
 
-// comment is the one that is kept on the pull request, in markdown. It begins with hidden lines by which
-// [showing] finds what it shows. Text that is not ours stands in code spans or was escaped by the renderer, so
-// that it links to nothing, mentions no user and begins nothing.
-func (f finding) comment() string {
+// renderComment returns the plan comment in Markdown. It starts with hidden [commentMetadata] lines. Untrusted text is put in
+// code spans or escaped by the renderer, so that it cannot create a link, mention a user or start any markup.
+func (res reviewResult) renderComment() string {
 	var b strings.Builder
-	state, why := f.verdict()
-	f.showing().mark(&b)
-	if len(f.rows) == 0 || len(f.touched.errors()) > 0 {
-		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", title(state), span(why.String()))
+	state, why := res.rollUpStatus()
+	res.commentMetadata().writeTo(&b)
+	if len(res.plans) == 0 || len(res.impact.errorProblems()) > 0 {
+		fmt.Fprintf(&b, "### Quorate: %s\n\n%s\n", commentTitle(state), codeSpan(why.String()))
 	}
-	if len(f.touched.broken) > 0 {
-		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", spans(f.touched.broken))
+	if len(res.impact.invalidClusters) > 0 {
+		fmt.Fprintf(&b, "\nNot planned, because the manifests are invalid: %s.\n", codeSpanList(res.impact.invalidClusters))
 	}
-	groups := f.groupByHeadline()
-	for _, rows := range groups {
-		f.writeSummary(&b, rows)
+	groups := res.groupByHeadline()
+	for _, plans := range groups {
+		res.writeSummary(&b, plans)
 	}
-	f.writeUnapplied(&b)
-	f.problems(&b)
-	f.ruled(&b)
+	res.writeUnapplied(&b)
+	res.writeProblems(&b)
+	res.writeRuleChanges(&b)
 	// All summaries come before any details, so that the host's limit on a comment never hides one.
-	room := max(500, (roomForPlans-b.Len())/max(1, len(f.rows)))
-	for _, r := range slices.Concat(groups...) {
-		r.writeDetails(&b, room, len(f.rows) > 1)
+	bytesPerPlan := max(500, (maxPlanBytes-b.Len())/max(1, len(res.plans)))
+	for _, plan := range slices.Concat(groups...) {
+		plan.writeDetails(&b, bytesPerPlan, len(res.plans) > 1)
 	}
-	f.footer(&b)
+	res.writeFooter(&b)
 	return b.String()
 }
 
-func title(state commitstatus.State) string {
+func commentTitle(state commitstatus.State) string {
 	return map[commitstatus.State]string{
 		commitstatus.Success: "no cluster changes", commitstatus.Pending: "not planned yet",
 		commitstatus.Failure: "fix this before merging", commitstatus.Error: "planning failed",
 	}[state]
 }
 
-// groupByHeadline puts the clusters with the same change together. Those that cannot be merged come first, then the riskiest.
-func (f finding) groupByHeadline() (groups [][]row) {
-	rows := f.sorted()
-	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Or(severity(b.state)-severity(a.state), cmp.Compare(b.risk, a.risk)) })
-	for _, r := range rows {
-		if i := slices.IndexFunc(groups, func(g []row) bool { return g[0].summary.Headline == r.summary.Headline && g[0].state == r.state }); i >= 0 {
-			groups[i] = append(groups[i], r)
+// groupByHeadline groups the plans that have the same headline and state. Groups that block the merge come first, then the
+// riskiest.
+func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
+	plans := res.sortedPlans()
+	slices.SortStableFunc(plans, func(a, b clusterPlan) int {
+		return cmp.Or(severity(b.state)-severity(a.state), cmp.Compare(b.risk, a.risk))
+	})
+	for _, plan := range plans {
+		i := slices.IndexFunc(groups, func(g []clusterPlan) bool {
+			return g[0].summary.Headline == plan.summary.Headline && g[0].state == plan.state
+		})
+		if i >= 0 {
+			groups[i] = append(groups[i], plan)
 		} else {
-			groups = append(groups, []row{r})
+			groups = append(groups, []clusterPlan{plan})
 		}
 	}
 	return groups
 }
 
-// listRequirements returns those of the cluster's environment. A cluster that moves out of one must still satisfy it.
-func (f finding) listRequirements(r row) (lines []string) {
-	if old := f.leavesEnvironment(r); old != "" {
-		needs := f.rules.Requirements(f.touched.branch[r.name].File, diff.Risks(), f.at)
+// listRequirements describes what the rules require before the plan is applied. For a cluster that moves out of an environment,
+// it describes that environment's rules, which still apply to the move.
+func (res reviewResult) listRequirements(plan clusterPlan) (lines []string) {
+	if old := res.formerEnvironment(plan); old != "" {
+		needs := res.rules.Requirements(res.impact.baseClusters[plan.name].File, diff.Risks(), res.at)
 		return []string{fmt.Sprintf("⚠ The cluster leaves the environment %s, whose rules still apply to this change: %s", old, strings.Join(needs, " "))}
 	}
-	return []string{strings.Join(f.rules.Requirements(r.file, r.risks, f.at), " ")}
+	return []string{strings.Join(res.rules.Requirements(plan.file, plan.risks, res.at), " ")}
 }
 
-// leavesEnvironment is the name of the environment that the cluster is moved out of, or empty.
-func (f finding) leavesEnvironment(r row) string {
-	before, exists := f.touched.branch[r.name]
-	if old := f.rules.Of(before.File).Name; exists && old != f.rules.Of(r.file).Name {
+// formerEnvironment returns the name of the environment that the pull request moves the cluster out of, or an empty string.
+func (res reviewResult) formerEnvironment(plan clusterPlan) string {
+	before, exists := res.impact.baseClusters[plan.name]
+	if old := res.rules.Of(before.File).Name; exists && old != res.rules.Of(plan.file).Name {
 		return old
 	}
 	return ""
 }
 
-func (f finding) writeSummary(b *strings.Builder, rows []row) {
+// writeSummary writes one merged summary for a group of plans, followed by their distinct notes.
+func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	var names, notes []string
 	var summaries []render.Summary
-	for _, r := range rows {
-		if r.state == commitstatus.Success && (r.risk != diff.RiskNothing || f.leavesEnvironment(r) != "") {
-			r.summary.Add("Needs", f.listRequirements(r)...)
+	for _, plan := range plans {
+		if plan.state == commitstatus.Success && (plan.risk != diff.RiskNothing || res.formerEnvironment(plan) != "") {
+			plan.summary.Add("Needs", res.listRequirements(plan)...)
 		}
-		names = append(names, r.name)
-		summaries = append(summaries, r.summary)
-		for _, note := range r.notes {
+		names = append(names, plan.name)
+		summaries = append(summaries, plan.summary)
+		for _, note := range plan.notes {
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
 			}
@@ -117,9 +124,9 @@ func (f finding) writeSummary(b *strings.Builder, rows []row) {
 	}
 }
 
-// problems are listed with their places and what to do, as far as there is room.
-func (f finding) problems(b *strings.Builder) {
-	all := slices.SortedStableFunc(slices.Values(f.touched.problems), func(a, b desired.Problem) int {
+// writeProblems lists up to maxListed problems in the manifests, each with its location.
+func (res reviewResult) writeProblems(b *strings.Builder) {
+	all := slices.SortedStableFunc(slices.Values(res.impact.problems), func(a, b desired.Problem) int {
 		return cmp.Compare(a.Severity, b.Severity) // an error before a warning
 	})
 	if len(all) == 0 {
@@ -127,91 +134,92 @@ func (f finding) problems(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, "\n**%s in the manifests**\n\n", printable.Count(len(all), "problem"))
 	for _, p := range all[:min(len(all), maxListed)] {
-		place := p.File
+		location := p.File
 		if p.Line > 0 {
-			place = fmt.Sprintf("%s:%d", p.File, p.Line)
+			location = fmt.Sprintf("%s:%d", p.File, p.Line)
 		}
 		if p.Path != "" {
-			place = place + " " + p.Path
+			location = location + " " + p.Path
 		}
 		warning := ""
 		if p.Severity != desired.Error {
 			warning = "warning, "
 		}
-		fmt.Fprintf(b, "- %s%s: %s\n", warning, span(place), span(p.Message))
+		fmt.Fprintf(b, "- %s%s: %s\n", warning, codeSpan(location), codeSpan(p.Message))
 	}
 	if more := len(all) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.More(more))
 	}
 }
 
-// ruled tells which clusters go by other rules then.
-func (f finding) ruled(b *strings.Builder) {
-	if !f.touched.rules || len(f.touched.errors()) > 0 {
+// writeRuleChanges lists how a change to quorate.yaml affects the rules of each cluster.
+func (res reviewResult) writeRuleChanges(b *strings.Builder) {
+	if !res.impact.rulesChanged || len(res.impact.errorProblems()) > 0 {
 		return
 	}
-	if len(f.touched.ruled) == 0 {
-		fmt.Fprintf(b, "\n%s is valid, and no cluster gets different rules.\n", span(rules.File))
+	if len(res.impact.ruleChanges) == 0 {
+		fmt.Fprintf(b, "\n%s is valid, and no cluster gets different rules.\n", codeSpan(rules.File))
 		return
 	}
 	b.WriteString("\n**The rules change**\n\n")
-	for _, c := range f.touched.ruled[:min(len(f.touched.ruled), maxListed)] {
-		who := "of all clusters together"
+	for _, c := range res.impact.ruleChanges[:min(len(res.impact.ruleChanges), maxListed)] {
+		scope := "of all clusters together"
 		if len(c.Clusters) > 0 {
-			who = "of " + spans(c.Clusters)
+			scope = "of " + codeSpanList(c.Clusters)
 		}
-		fmt.Fprintf(b, "- %s\n", who)
-		for _, says := range c.Says {
-			fmt.Fprintf(b, "  - %s\n", span(says))
+		fmt.Fprintf(b, "- %s\n", scope)
+		for _, line := range c.Says {
+			fmt.Fprintf(b, "  - %s\n", codeSpan(line))
 		}
 	}
-	if more := len(f.touched.ruled) - maxListed; more > 0 {
+	if more := len(res.impact.ruleChanges) - maxListed; more > 0 {
 		fmt.Fprintf(b, "- %s\n", printable.More(more))
 	}
 	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress. The current rules stay in force as well, until this change has met their strictest requirements.\n")
 }
 
-// writeDetails cuts the folded sections at a line if they are longer than room, in bytes. Among several clusters, each has a
-// fold of its own around them.
-func (r row) writeDetails(b *strings.Builder, room int, several bool) {
-	if r.body == "" {
+// writeDetails writes the plan's collapsible sections, truncated at a line boundary to maxBytes. With foldByCluster, it wraps
+// them in one more collapsible section that is named after the cluster.
+func (plan clusterPlan) writeDetails(b *strings.Builder, maxBytes int, foldByCluster bool) {
+	if plan.details == "" {
 		return
 	}
-	body := host.Cut(r.body, room, func(kept, lines int) string {
-		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, r.rest())
+	body := host.Cut(plan.details, maxBytes, func(kept, lines int) string {
+		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, plan.fullPlanHint())
 	})
-	if several {
-		body = render.FoldDetails(r.name, body)
+	if foldByCluster {
+		body = render.FoldDetails(plan.name, body)
 	}
 	b.WriteString(body)
 }
 
-// rest says where all of the plan is.
-func (r row) rest() string {
-	if r.link != "" {
-		return fmt.Sprintf("[See the full plan](<%s>)", r.link)
+// fullPlanHint returns a link to the full plan, or the command that prints it.
+func (plan clusterPlan) fullPlanHint() string {
+	if plan.url != "" {
+		return fmt.Sprintf("[See the full plan](<%s>)", plan.url)
 	}
-	return fmt.Sprintf("For the full plan, run `quorate plan` on %s at this commit", span(r.path))
+	return fmt.Sprintf("For the full plan, run `quorate plan` on %s at this commit", codeSpan(plan.path))
 }
 
-// footer says which commit was planned. It has no time, so that an equal plan is an equal comment: an edit would make
-// earlier approvals seem older than the plan.
-func (f finding) footer(b *strings.Builder) {
+// writeFooter names the planned commit and the available commands. It has no timestamp, so that the same plan yields the same
+// comment. An edit would make earlier approvals seem older than the plan.
+func (res reviewResult) writeFooter(b *strings.Builder) {
 	link := ""
-	if f.all != "" {
-		link = fmt.Sprintf(" [Full plan](<%s>).", f.all)
+	if res.indexURL != "" {
+		link = fmt.Sprintf(" [Full plan](<%s>).", res.indexURL)
 	}
 	fmt.Fprintf(b, "\n<sub>Commit `%.7s` into `%s`.%s Commands: `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP`, `approve`.</sub>\n",
-		f.pr.Head, render.Code(clip(f.pr.Base)), link)
+		res.pr.Head, render.Code(shortenText(res.pr.Base)), link)
 }
 
-// span is a text as it is, in a span of code: on one line, without what cannot be printed.
-func span(text string) string {
-	if text = clip(text); text == "" {
+// codeSpan formats untrusted text as a single-line Markdown code span, shortened and without unprintable characters.
+func codeSpan(text string) string {
+	text = shortenText(text)
+	if text == "" {
 		return "–"
 	}
 	return "`" + render.Code(text) + "`"
 }
 
-// clip makes one printable line of what a user wrote.
-func clip(text string) string { return printable.Shorten(text, maxSpan) }
+// shortenText reduces untrusted text to one printable line of at most maxSpan characters.
+func shortenText(text string) string { return printable.Shorten(text, maxSpan) }

@@ -19,71 +19,73 @@ import (
 // change is what a pull request does to one cluster.
 type change struct {
 	name, path string
-	// want is the cluster as the merge result has it; as the branch has it, if it is gone.
+	// want is the cluster in the merge result. For a removed cluster, it is the cluster on the base branch.
 	want desired.Cluster
-	// gone says that no manifest of the cluster is left.
-	gone bool
-	// behind says that the branch has changed the cluster since the pull request forked, so that its head lacks some of what is planned.
+	// removed is true if the merge result has no manifest of the cluster.
+	removed bool
+	// behind is true if the base branch has changed the cluster since the pull request branched off. The plan then includes
+	// changes that the head does not have.
 	behind bool
 	// unapplied are the commits of the branch that the plan includes, newest first.
 	unapplied []Commit
-	// store says that the cluster is kept in a state store that the branch names, too.
-	store bool
-	// described says that the branch has the cluster, or lets a pull request adopt it.
+	// trustedStore is true if the base branch also names the cluster's state store, so that it is safe to read.
+	trustedStore bool
+	// described is true if the base branch has the cluster, or allows a pull request to adopt it.
 	described bool
-	// files stands for the files of the cluster in the merge result.
-	files string
+	// filesHash is the hash of the cluster's files in the merge result.
+	filesHash string
 }
 
-// touched is all that a pull request does.
-type touched struct {
-	// landed says that the branch has the pull request already. A host can list one as open just after its merge, and its comment
-	// must then stay what the reviewers approved.
-	landed   bool
-	changes  []change // by name
-	problems []desired.Problem
+// pullImpact is everything that merging a pull request would change.
+type pullImpact struct {
+	// alreadyMerged is true if the base branch already contains the pull request. A Git host can still list it as open just after
+	// the merge. Its comment must then keep showing what the reviewers approved.
+	alreadyMerged bool
+	changes       []change // sorted by cluster name
+	problems      []desired.Problem
 	// conflicts are the files that cannot be merged.
 	conflicts []string
-	// broken are clusters of the branch whose manifest is no longer valid, sorted.
-	broken []string
-	// rules says that the pull request changes quorate.yaml.
-	rules bool
-	// ruled is what that means to clusters.
-	ruled []rules.Change
-	// branch has the clusters as the branch has them, by name.
-	branch map[string]desired.Cluster
-	// notExpanded counts the changed clusters whose templates kops has not seen. retry says that it could not be run on some.
+	// invalidClusters names the clusters of the base branch whose manifests the pull request makes invalid, sorted.
+	invalidClusters []string
+	// rulesChanged is true if the pull request changes quorate.yaml.
+	rulesChanged bool
+	// ruleChanges describes how the change to quorate.yaml affects the clusters.
+	ruleChanges []rules.Change
+	// baseClusters holds the clusters of the base branch, by name.
+	baseClusters map[string]desired.Cluster
+	// notExpanded counts the changed clusters whose templates kops has not expanded.
 	notExpanded int
-	retry       bool
+	// retry is true if kops could not be run for some cluster.
+	retry bool
 }
 
-func (t touched) nothing() bool {
-	return len(t.changes) == 0 && len(t.problems) == 0 && !t.rules
+func (impact pullImpact) isEmpty() bool {
+	return len(impact.changes) == 0 && len(impact.problems) == 0 && !impact.rulesChanged
 }
 
-// errors are the problems that keep the pull request from being planned.
-func (t touched) errors() []desired.Problem {
-	return slices.DeleteFunc(slices.Clone(t.problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
+// errorProblems returns the problems of severity Error, which prevent planning.
+func (impact pullImpact) errorProblems() []desired.Problem {
+	return slices.DeleteFunc(slices.Clone(impact.problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
 
-// compare finds what the merge result changes on the branch. Both are units by path.
-func compare(branch, merged map[string]manifests.Unit) touched {
-	t := touched{branch: manifests.Clusters(branch)}
-	now := manifests.Paths(merged)
+// compareUnits finds the clusters that differ between the base branch and the merge result. Both maps are keyed by unit path.
+func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
+	impact := pullImpact{baseClusters: manifests.Clusters(branch)}
+	mergedPaths := manifests.Paths(merged)
 	for _, path := range slices.Sorted(maps.Keys(merged)) {
 		u := merged[path]
 		if u.Hash == branch[path].Hash {
 			continue
 		}
-		t.addProblems(u)
+		impact.addProblems(u)
 		if len(u.Errors()) > 0 {
 			for _, c := range branch[path].Clusters {
-				t.broken = append(t.broken, c.Name)
+				impact.invalidClusters = append(impact.invalidClusters, c.Name)
 			}
 			continue
 		}
 		for _, c := range u.Clusters {
-			t.changes = append(t.changes, change{name: c.Name, path: path, want: c, files: u.Hash})
+			impact.changes = append(impact.changes, change{name: c.Name, path: path, want: c, filesHash: u.Hash})
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(branch)) {
@@ -91,55 +93,55 @@ func compare(branch, merged map[string]manifests.Unit) touched {
 			continue
 		}
 		for _, c := range branch[path].Clusters {
-			if len(now[c.Name]) == 0 {
-				t.changes = append(t.changes, change{name: c.Name, path: path, want: c, gone: true, files: "gone" + branch[path].Hash})
+			if len(mergedPaths[c.Name]) == 0 {
+				impact.changes = append(impact.changes, change{name: c.Name, path: path, want: c, removed: true, filesHash: "gone" + branch[path].Hash})
 			}
 		}
 	}
-	t.order()
-	return t
+	impact.sortAndDeduplicate()
+	return impact
 }
 
-func (t *touched) addProblems(u manifests.Unit) {
-	t.problems = append(t.problems, u.Problems...)
-	t.retry = t.retry || u.Retry
+func (impact *pullImpact) addProblems(u manifests.Unit) {
+	impact.problems = append(impact.problems, u.Problems...)
+	impact.retry = impact.retry || u.Retry
 	if u.NotExpanded {
-		t.notExpanded++
+		impact.notExpanded++
 	}
 }
 
-// trust marks the clusters in state stores that the branch names: the given one, and those of its clusters. A
-// hostile manifest could name any other to have it read.
-func (t touched) trust(store string) {
-	stores := map[string]bool{strings.TrimSuffix(store, "/"): true}
-	for _, c := range t.branch {
-		stores[storeOf(c)] = true
+// markTrustedStores marks the changes whose state stores the base branch names, either as defaultStore or in one of its clusters.
+// No other store may be read, because a malicious manifest could name any bucket.
+func (impact pullImpact) markTrustedStores(defaultStore string) {
+	trusted := map[string]bool{strings.TrimSuffix(defaultStore, "/"): true}
+	for _, c := range impact.baseClusters {
+		trusted[storeOf(c)] = true
 		for _, url := range c.Elsewhere() {
-			stores[url] = true
+			trusted[url] = true
 		}
 	}
-	for i, c := range t.changes {
-		t.changes[i].store = stores[storeOf(c.want)]
+	for i, c := range impact.changes {
+		impact.changes[i].trustedStore = trusted[storeOf(c.want)]
 		for _, url := range c.want.Elsewhere() {
-			t.changes[i].store = t.changes[i].store && (stores[url] || strings.HasPrefix(url, storeOf(c.want)+"/"))
+			impact.changes[i].trustedStore = impact.changes[i].trustedStore && (trusted[url] || strings.HasPrefix(url, storeOf(c.want)+"/"))
 		}
 	}
 }
 
-// storeOf is the state store in which a cluster has its folder.
+// storeOf returns the URL of the cluster's state store: its configBase without the cluster's own folder.
 func storeOf(c desired.Cluster) string {
 	return strings.TrimSuffix(strings.TrimSuffix(c.ConfigBase, "/"), "/"+c.Name)
 }
 
-func (t *touched) order() {
-	slices.SortFunc(t.changes, func(a, b change) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path)) })
-	t.changes = slices.CompactFunc(t.changes, func(a, b change) bool { return a.name == b.name })
-	slices.Sort(t.broken)
-	t.broken = slices.Compact(t.broken)
+func (impact *pullImpact) sortAndDeduplicate() {
+	slices.SortFunc(impact.changes, func(a, b change) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path)) })
+	impact.changes = slices.CompactFunc(impact.changes, func(a, b change) bool { return a.name == b.name })
+	slices.Sort(impact.invalidClusters)
+	impact.invalidClusters = slices.Compact(impact.invalidClusters)
 }
 
-// filesOf are where clusters stand, by name.
-func filesOf(units map[string]manifests.Unit) map[string]string {
+// manifestPaths maps each cluster name to the file with its Cluster document.
+func manifestPaths(units map[string]manifests.Unit) map[string]string {
 	files := map[string]string{}
 	for name, c := range manifests.Clusters(units) {
 		files[name] = c.File
@@ -147,8 +149,8 @@ func filesOf(units map[string]manifests.Unit) map[string]string {
 	return files
 }
 
-// units reads what a commit has. Without the folder of clusters it has none.
-func (s *Service) units(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
+// readUnitsAt reads the manifests at a commit. It returns nil if the commit does not have the clusters' folder.
+func (s *Service) readUnitsAt(commit string, kops manifests.Kops) (map[string]manifests.Unit, error) {
 	units, err := s.manifests.AtWith(commit, s.stateStore(commit), kops)
 	if errors.Is(err, gitrepo.ErrPathMissing) {
 		return nil, nil
@@ -156,32 +158,32 @@ func (s *Service) units(commit string, kops manifests.Kops) (map[string]manifest
 	return units, err
 }
 
-// kopsTimeout bounds the runs of kops that reading one pull request takes.
+// kopsTimeout limits the total time of the kops runs that read one pull request.
 const kopsTimeout = time.Minute
 
-// readUnits reads the branch and the merge result of a pull request. kops reads the latter only if that does not change
-// too many clusters, and expands its templates only if it may be planned.
+// readUnits reads the manifests of the base branch and of commit, the merge result. It runs kops on the merge result only if at
+// most MaxClusters clusters change, and expands its templates only if mayPlan is true.
 func (s *Service) readUnits(ctx context.Context, commit string, pr host.PullRequest, mayPlan bool) (branch, merged map[string]manifests.Unit, err error) {
 	kops := func(ctx context.Context) manifests.Kops {
 		if s.cfg.Kops == nil {
 			return manifests.Kops{}
 		}
-		return s.kopsOutOfTurn(pr, s.cfg.Kops(ctx))
+		return s.unlockDuringKops(pr, s.cfg.Kops(ctx))
 	}
-	if branch, err = s.units(pr.BaseCommit, kops(ctx)); err != nil {
+	if branch, err = s.readUnitsAt(pr.BaseCommit, kops(ctx)); err != nil {
 		return nil, nil, err
 	}
-	if merged, err = s.units(commit, manifests.Kops{}); err != nil {
+	if merged, err = s.readUnitsAt(commit, manifests.Kops{}); err != nil {
 		return nil, nil, err
 	}
-	if t := compare(branch, merged); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
+	if t := compareUnits(branch, merged); max(t.notExpanded, len(t.changes)) <= s.cfg.MaxClusters {
 		limited, cancel := context.WithTimeout(ctx, kopsTimeout)
 		defer cancel()
-		head := kops(limited)
+		mergeKops := kops(limited)
 		if !mayPlan {
-			head.Expand = nil // the check of fields shows kops only their names
+			mergeKops.Expand = nil // the field check can stay, because it shows kops only field names
 		}
-		merged, err = s.units(commit, head)
+		merged, err = s.readUnitsAt(commit, mergeKops)
 	}
 	return branch, merged, cmp.Or(err, ctx.Err())
 }

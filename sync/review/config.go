@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Repository is where commits are read; gitrepo.Repo is one. It should be one of its own: what strangers
-// propose is fetched into it.
+// Repository reads commits. gitrepo.Repo implements it. Use a separate mirror, because untrusted pull requests are fetched into
+// it.
 type Repository interface {
 	Fetch(ctx context.Context, ref string) (commit string, err error)
 	Merge(base, head string) (gitrepo.MergeResult, error)
@@ -25,63 +25,64 @@ type Repository interface {
 	File(commit, path string) ([]byte, error)
 }
 
-// Config is what a [Service] works with.
+// Config holds the dependencies and settings of a [Service].
 type Config struct {
-	// Shard, if set, is appended to the context of the roll-up.
+	// Shard, if set, is appended to the context of the roll-up commit status.
 	Shard      string
 	Host       host.Host
 	Repository Repository
-	// Path is the folder of the repository that holds the clusters; empty for all of it.
+	// Path is the folder of the repository that holds the clusters. Empty means the whole repository.
 	Path string
-	// Branch is the one that is applied; pull requests into others are left alone.
+	// Branch is the branch that the service applies. Pull requests into other branches are ignored.
 	Branch string
-	// Plan plans a cluster as a pull request proposes it. It changes nothing, and asks no address that the
-	// manifest names; the cluster's state store may be read only if the branch names it as well.
-	Plan   func(ctx context.Context, c desired.Cluster, store bool) (reconcile.Planned, error)
+	// Plan plans a cluster as a pull request proposes it. It changes nothing and contacts no address from the manifest. It may
+	// read the cluster's state store only if trustedStore is true, which means that the base branch names that store too.
+	Plan   func(ctx context.Context, c desired.Cluster, trustedStore bool) (reconcile.Planned, error)
 	Poster commitstatus.Poster
-	// Kops returns what expands templates and checks fields, until ctx ends.
+	// Kops returns the functions that expand templates and check fields with kops. They work until ctx ends.
 	Kops func(ctx context.Context) manifests.Kops
-	// CheckManaged fails for a cluster that exists outside the repository. described says that the base branch has it, or may adopt it.
+	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
+	// the cluster or allows adopting it.
 	CheckManaged func(ctx context.Context, c desired.Cluster, described bool) error
 	// Owner is [manifests.Reader.Owner].
 	Owner func(cluster string) string
 	// Unapplied lists the commits up to base that changed a cluster of the branch and are not completely applied, newest first.
 	Unapplied func(c desired.Cluster, base string) ([]Commit, error)
-	// Rules finds the problems of quorate.yaml at a commit.
+	// Rules validates quorate.yaml at a commit and returns its problems.
 	Rules func(commit string) []desired.Problem
-	// State holds the open pull requests over restarts.
+	// State persists the list of open pull requests across restarts.
 	State *state.Document
-	// Approvals stores the approvals and rolling updates that users ask for.
+	// Approvals stores the approvals and the rolling updates that users request.
 	Approvals *approval.Store
-	// ClusterStore opens the documents of a cluster of the branch, to pause and resume it.
+	// ClusterStore opens Quorate's stored state for a cluster, in order to pause or resume it.
 	ClusterStore func(ctx context.Context, c desired.Cluster) (*state.Store, error)
 	// OnCommand is called when a command has changed what a cluster should do.
 	OnCommand func(cluster string)
-	// Audit records a command before it is answered; after an error the command is run again. Pauses and resumes are
-	// audited from the cluster's store instead.
+	// Audit records a command before the reply is posted. After an error the command is run again. Pauses and resumes are audited
+	// from the cluster's store instead.
 	Audit func(ctx context.Context, c Command) error
-	// Show keeps the whole of a plan for reviewers, and tells where they find it, and where all plans of
-	// the commit; empty if they cannot.
-	Show func(p render.Page) (one, all string)
-	// Pending are the statuses that were posted and never ended.
+	// Show publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
+	// commit. Both are empty if there is no page that reviewers can open.
+	Show func(p render.Page) (planURL, indexURL string)
+	// Pending returns the commit statuses that were posted as pending and have no final state yet.
 	Pending func() []commitstatus.Status
-	// Explain says in words what a cluster of the branch waits for.
+	// Explain returns a text that describes what a cluster of the branch is waiting for.
 	Explain func(cluster string) string
-	// Rollouts are shown on the pull requests that were merged.
+	// Rollouts provides the rollout progress that is shown on merged pull requests.
 	Rollouts Rollouts
-	// PlanOnly is for a service that carries nothing out, so that there is no command but plan and explain.
+	// PlanOnly is true if the service applies nothing. Only the plan and explain commands are accepted then.
 	PlanOnly bool
-	// Forks plans pull requests from forks without being asked.
+	// Forks enables planning pull requests from forks without a "/quorate plan" command.
 	Forks bool
-	// NoSandbox, if set, is why kops cannot be confined. Pull requests from forks are then never planned.
+	// NoSandbox, if set, is the reason why kops cannot be sandboxed. Pull requests from forks are then never planned.
 	NoSandbox error
-	// MaxAge is how old a plan may become while nothing is known to have moved; zero for no limit.
+	// MaxAge is the age at which a plan is redone even though no change was detected. Zero means no limit.
 	MaxAge time.Duration
-	// Poll is the time between two polls of the host; zero means 30 s.
+	// Poll is the interval between polls of the Git host. Zero means 30 s.
 	Poll time.Duration
-	// MaxClusters bounds the clusters of one pull request.
+	// MaxClusters limits how many clusters one pull request may change.
 	MaxClusters int
-	// Parallel bounds the clusters that are planned at once.
+	// Parallel limits how many clusters of a pull request are planned concurrently.
 	Parallel int
 	Log      *slog.Logger
 }

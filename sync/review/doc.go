@@ -1,9 +1,9 @@
-// Package review answers: what would become of the clusters if this pull request were merged?
+// Package review plans open pull requests and reports what merging them would do to the clusters.
 //
-// A [Service] follows the open pull requests of a repository. It finds the clusters that each one touches (compare.go),
-// plans them against AWS (plan.go), and says the result in statuses (status.go) and one comment (comment.go).
-// command.go and runcommands.go have the orders that users write in comments. Start with service.go.
+// Start with [Service] in service.go. It polls the open pull requests of a repository, finds the clusters that each one changes
+// (compare.go), and plans them against AWS (plan.go). It reports the result in commit statuses (status.go) and in one comment
+// (comment.go). command.go and runcommands.go handle the /quorate commands that users write in comments.
 //
-// A pull request is data from a stranger. Nothing of it is run, no address in it is asked, and its text is printed as
-// text only. The planner is handed in, and can change nothing.
+// A pull request is untrusted input. None of its content is executed, no address in it is contacted, and its text is always
+// escaped. The caller supplies the planner, which is read-only.
 package review

@@ -272,16 +272,16 @@ func TestAMergeGroupGetsTheStatusOfItsOwnPlan(t *testing.T) {
 		g := newGitHub(d)
 		s := d.serve(t, g.connect(t))
 		after(5 * time.Minute)
-		contains(t, "the second pull request alone", d.status("c", rollUp), "success: ")
+		contains(t, "the second pull request alone", d.status("c", rollUpContext), "success: ")
 
 		d.enqueue("main", 8, "e", map[string]string{"one": one["one"], "copy": one["one"]})
 		d.enqueue("main-old", 7, "1", one)
 		d.enqueue("main", 6, "2", one)
 		s.Hear(host.Heard{Ref: d.enqueue("main", 7, "d", one)})
 		after(time.Second)
-		contains(t, "the first group", d.status("d", rollUp), "success: one.example.com: ")
-		contains(t, "both together", d.status("e", rollUp), "failure: ")
-		if got := d.status("1", rollUp) + d.status("2", rollUp); got != "" {
+		contains(t, "the first group", d.status("d", rollUpContext), "success: one.example.com: ")
+		contains(t, "both together", d.status("e", rollUpContext), "failure: ")
+		if got := d.status("1", rollUpContext) + d.status("2", rollUpContext); got != "" {
 			t.Errorf("a group of another branch, or of a closed pull request, got %q", got)
 		}
 
@@ -295,7 +295,7 @@ func TestAMergeGroupGetsTheStatusOfItsOwnPlan(t *testing.T) {
 
 		d.push("d", one)
 		after(time.Minute)
-		contains(t, "after its merge", d.status("d", rollUp), "success: one.example.com: ")
+		contains(t, "after its merge", d.status("d", rollUpContext), "success: one.example.com: ")
 	})
 }
 
@@ -311,8 +311,8 @@ func TestAQueuedForkIsPlannedOnlyInASandbox(t *testing.T) {
 			d.enqueue("main", 8, "e", one)
 			d.serve(t, newGitHub(d).connect(t), func(cfg *Config) { cfg.NoSandbox = noSandbox })
 			after(time.Second)
-			contains(t, "the fork's group", d.status("d", rollUp), want)
-			contains(t, "the group behind it", d.status("e", rollUp), want)
+			contains(t, "the fork's group", d.status("d", rollUpContext), want)
+			contains(t, "the group behind it", d.status("e", rollUpContext), want)
 		})
 	}
 }

@@ -6,49 +6,48 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
 // markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt.
-func (s *Service) markDescribed(t touched, base string) {
-	data, _ := s.cfg.Repository.File(base, rules.File) // without one, nothing may be adopted
-	read, _ := rules.Read(data)
-	for i, c := range t.changes {
-		merged, found := t.branch[c.name]
-		t.changes[i].described = found && storeOf(merged) == storeOf(c.want) || slices.Contains(read.Adopt, c.name)
+func (s *Service) markDescribed(impact pullImpact, base string) {
+	adoptable := s.readRules(base).Adopt
+	for i, c := range impact.changes {
+		onBase, found := impact.baseClusters[c.name]
+		impact.changes[i].described = found && storeOf(onBase) == storeOf(c.want) || slices.Contains(adoptable, c.name)
 	}
 }
 
-// planManaged plans nothing of a cluster that exists outside the repository.
+// planManaged plans a cluster. It returns an error instead if the cluster exists outside the repository.
 func (s *Service) planManaged(ctx context.Context, c change) (reconcile.Planned, error) {
-	if c.store && s.cfg.CheckManaged != nil { // Plan refuses any other store unread
+	if c.trustedStore && s.cfg.CheckManaged != nil { // Plan rejects an untrusted store without reading it
 		if err := s.cfg.CheckManaged(ctx, c.want, c.described); err != nil {
 			return reconcile.Planned{}, err
 		}
 	}
-	if c.gone {
-		c.want.Policy.Deletion = true // to see what is there
+	if c.removed {
+		c.want.Policy.Deletion = true // a deletion plan lists the resources that still exist
 	}
-	return s.cfg.Plan(ctx, c.want, c.store)
+	return s.cfg.Plan(ctx, c.want, c.trustedStore)
 }
 
-// unplannedRow fails a manifest that claims what is not its own. Removing such a manifest is the remedy, and succeeds.
-func unplannedRow(c change, err error) row {
+// planFromError converts a planning error to a result. A manifest that claims a cluster or resource that is not its own fails the
+// check. A pull request that removes such a manifest succeeds, because that is the remedy.
+func planFromError(c change, err error) clusterPlan {
 	why := apply.ReasonOf(err)
 	if why.Code != condition.ClaimConflict && why.Code != condition.ClusterNotManaged {
-		return failedRow(c, why.Prefix("no plan: "))
+		return failedPlan(c, why.Prefix("no plan: "))
 	}
-	r := failedRow(c, why)
-	r.state = commitstatus.Failure
-	r.summary.Headline = "refused"
-	if c.gone {
-		r.state = commitstatus.Success
-		r.summary.Headline = "remove the manifests"
-		r.again = false
-		r.why = noCondition("removes a manifest that was refused")
-		r.notes = nil
+	plan := failedPlan(c, why)
+	plan.state = commitstatus.Failure
+	plan.summary.Headline = "refused"
+	if c.removed {
+		plan.state = commitstatus.Success
+		plan.summary.Headline = "remove the manifests"
+		plan.retry = false
+		plan.why = noCondition("removes a manifest that was refused")
+		plan.notes = nil
 	}
-	return r
+	return plan
 }

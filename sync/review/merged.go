@@ -15,9 +15,10 @@ import (
 const (
 	// listenAfterEnd is how long a pull request is polled for commands after its rollouts have ended. A webhook works at any time.
 	listenAfterEnd = 15 * time.Minute
-	// listenAfterClose is how long one without a rollout is polled.
+	// listenAfterClose is how long a closed pull request without a rollout is polled for commands.
 	listenAfterClose = 5 * time.Minute
-	// followLimit is how long after the end its comment is retried, and a halted rollout takes commands.
+	// followLimit is how long after a rollout's end its progress comment is retried, and how long a halted rollout accepts
+	// commands.
 	followLimit = 24 * time.Hour
 )
 
@@ -27,47 +28,54 @@ type Rollouts struct {
 	Tracker *rollouts.Tracker
 	// FindPullRequest fills in the pull request of a record, if the Git host knows it by now.
 	FindPullRequest func(context.Context, rollouts.Record)
-	// Cluster is a cluster as the service has accepted it.
+	// Cluster returns the version of a cluster that the service has accepted, and whether there is one.
 	Cluster func(name string) (desired.Cluster, bool)
 }
 
-// mergedPull saves requests for a merged pull request. It can be dropped at any time.
+// mergedPull is cached state that saves API requests for a merged pull request. It can be dropped at any time.
 type mergedPull struct {
-	// comment is the progress comment as it was last written, and handled has the IDs of the commands that need no more answer.
+	// comment is the progress comment as it was last written.
 	comment string
+	// handled holds the IDs of the command comments that need no further reply.
 	handled map[int64]bool
-	// closed is when the pull request was seen closed, and url and touched are as it was checked before. They serve for commands
-	// until its rollouts have records.
-	closed  time.Time
-	url     string
-	touched touched
+	// closedAt is when the pull request was found closed. url and impact are from its last check. Commands use them until the
+	// pull request's rollouts have records.
+	closedAt time.Time
+	url      string
+	impact   pullImpact
 }
 
-// maxJustClosed bounds the closed pull requests that are polled without a rollout: strangers can close any number.
+// maxJustClosed limits how many closed pull requests without a rollout are polled, because untrusted users can close any number.
 const maxJustClosed = 20
 
-// keepListening lets a pause through that comes between the merge and the first reconcile.
+// keepListening keeps polling a closed pull request for commands, so that a pause between the merge and the first reconcile
+// works.
 func (s *Service) keepListening(number int) {
 	p := s.pulls[number]
-	if s.cfg.Rollouts.Tracker == nil || s.cfg.PlanOnly || p == nil || s.merged[number] == nil && len(s.merged) >= maxJustClosed {
+	if s.cfg.Rollouts.Tracker == nil || s.cfg.PlanOnly || p == nil {
 		return
 	}
 	if s.merged[number] == nil {
+		if len(s.merged) >= maxJustClosed {
+			return
+		}
 		s.merged[number] = &mergedPull{handled: map[int64]bool{}}
 	}
 	m := s.merged[number]
-	m.closed = time.Now()
-	m.url = p.seen.URL
-	m.touched = p.touched
+	m.closedAt = time.Now()
+	m.url = p.lastSeen.URL
+	m.impact = p.impact
 }
 
-func (m *mergedPull) justClosed() bool { return m != nil && time.Since(m.closed) < listenAfterClose }
+func (m *mergedPull) wasJustClosed() bool {
+	return m != nil && time.Since(m.closedAt) < listenAfterClose
+}
 
-// RolloutChanged has the progress comments updated. It does not wait.
+// RolloutChanged schedules an update of the progress comments. It does not block.
 func (s *Service) RolloutChanged() { s.schedule.Wake("") }
 
-// followMerged updates the progress comments of merged pull requests, and answers their commands. announced is a pull request
-// that a webhook named, or 0. It gets answers even if it has no rollout.
+// followMerged updates the progress comments of merged pull requests and answers their commands. announced is the number of a
+// pull request that a webhook named, or 0. Its commands are answered even if it has no rollout.
 func (s *Service) followMerged(ctx context.Context, open map[int]host.PullRequest, announced int) {
 	if s.cfg.Rollouts.Tracker == nil {
 		return
@@ -78,7 +86,7 @@ func (s *Service) followMerged(ctx context.Context, open map[int]host.PullReques
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
 		records := byNumber[number]
 		m := s.merged[number]
-		listen := number == announced || m.justClosed() || slices.ContainsFunc(records, takesCommands)
+		listen := number == announced || m.wasJustClosed() || slices.ContainsFunc(records, takesCommands)
 		if !listen && !slices.ContainsFunc(records, needsComment) {
 			continue
 		}
@@ -86,22 +94,23 @@ func (s *Service) followMerged(ctx context.Context, open map[int]host.PullReques
 			m = &mergedPull{handled: map[int64]bool{}}
 		}
 		followed[number] = m
-		// Until the last check of the open pull request has finished, that one answers.
+		// The review of the open pull request answers commands until its final check has finished.
 		_, isOpen := open[number]
-		if err := s.followPull(ctx, number, m, records, listen && !isOpen && s.pulls[number] == nil && s.running[number] == nil); err != nil && ctx.Err() == nil {
+		underReview := isOpen || s.pulls[number] != nil || s.running[number] != nil
+		if err := s.followPull(ctx, number, m, records, listen && !underReview); err != nil && ctx.Err() == nil {
 			s.cfg.Log.Warn("cannot update a merged pull request", "number", number, "error", err)
 		}
 	}
 	s.merged = followed
 }
 
-// addWithoutRollout adds the closed pull requests that get answers although they have no records.
+// addWithoutRollout adds an empty entry for each closed pull request whose commands are answered although it has no rollout.
 func (s *Service) addWithoutRollout(byNumber map[int][]rollouts.Record, announced int) {
 	if announced > 0 && byNumber[announced] == nil && !s.cfg.PlanOnly {
 		byNumber[announced] = nil
 	}
 	for number, m := range s.merged {
-		if m.justClosed() && byNumber[number] == nil {
+		if m.wasJustClosed() && byNumber[number] == nil {
 			byNumber[number] = nil
 		}
 	}
@@ -117,7 +126,8 @@ func (s *Service) followPull(ctx context.Context, number int, m *mergedPull, rec
 	return err
 }
 
-// rolloutsByPullRequest has at most one record of each cluster for a pull request, sorted by cluster.
+// rolloutsByPullRequest groups the rollout records by pull request number. Each group has the newest record of each cluster,
+// sorted by cluster.
 func (s *Service) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.Record {
 	tracker := s.cfg.Rollouts.Tracker
 	for _, r := range tracker.All() {
@@ -135,15 +145,21 @@ func (s *Service) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.
 	return byNumber
 }
 
+// needsComment reports whether a rollout is still running, or has ended recently and its result has not been posted.
 func needsComment(r rollouts.Record) bool {
 	return r.Open() || !r.Published.Comment && time.Since(r.Ended) < followLimit
 }
 
+// takesCommands reports whether the pull request of a rollout should still be polled for commands.
 func takesCommands(r rollouts.Record) bool {
-	return r.Open() || time.Since(r.Ended) < listenAfterEnd || r.State == rollouts.Halted && time.Since(r.Ended) < followLimit
+	if r.Open() {
+		return true
+	}
+	sinceEnd := time.Since(r.Ended)
+	return sinceEnd < listenAfterEnd || r.State == rollouts.Halted && sinceEnd < followLimit
 }
 
-// updateProgress makes no request unless the text has changed.
+// updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.
 func (s *Service) updateProgress(ctx context.Context, number int, m *mergedPull, records []rollouts.Record) error {
 	if body := progressComment(records); body != m.comment {
 		if err := s.cfg.Host.Keep(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
@@ -159,25 +175,25 @@ func (s *Service) updateProgress(ctx context.Context, number int, m *mergedPull,
 	return nil
 }
 
-// answerMerged costs one request unless there is a new command. Commands apply to the clusters of the pull request's rollouts,
-// as the service has accepted them.
+// answerMerged runs the new commands on a merged pull request. It makes only one API request if there are none. Commands apply to
+// the clusters of the pull request's rollouts, in the version that the service has accepted.
 func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, records []rollouts.Record) error {
 	comments, err := s.cfg.Host.Comments(ctx, number, time.Time{})
 	if err != nil {
 		return err
 	}
 	commands := slices.DeleteFunc(comments, func(c host.Comment) bool {
-		_, _, addressed := parse(c.Body)
-		return !addressed || m.handled[c.ID]
+		_, _, isCommand := parseCommand(c.Body)
+		return !isCommand || m.handled[c.ID]
 	})
 	if len(commands) == 0 {
 		return nil
 	}
 	pr := host.PullRequest{Number: number}
-	p := &pull{closed: true, merged: &mergedState{}, touched: touched{branch: map[string]desired.Cluster{}}}
-	if len(records) == 0 && m.justClosed() {
+	p := &pullState{closed: true, merged: &mergedState{}, impact: pullImpact{baseClusters: map[string]desired.Cluster{}}}
+	if len(records) == 0 && m.wasJustClosed() {
 		pr.URL = m.url
-		p.touched = m.touched
+		p.impact = m.impact
 		p.merged.running = true
 	}
 	for _, r := range records {
@@ -185,9 +201,10 @@ func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, r
 		if !known && r.Open() {
 			return nil // the service has just started, and has not read the branch yet
 		}
-		if pr.URL = r.PullRequest.URL; known {
-			p.touched.branch[r.Cluster] = cluster
-			p.touched.changes = append(p.touched.changes, change{name: r.Cluster, want: cluster})
+		pr.URL = r.PullRequest.URL
+		if known {
+			p.impact.baseClusters[r.Cluster] = cluster
+			p.impact.changes = append(p.impact.changes, change{name: r.Cluster, want: cluster})
 			p.merged.running = p.merged.running || r.Open()
 		}
 	}
@@ -202,16 +219,17 @@ func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, r
 
 // mergedState limits the commands on a pull request that is no longer open.
 type mergedState struct {
-	// running says that one of its rollouts has no result yet.
+	// running is true if one of the pull request's rollouts has not ended yet.
 	running bool
 }
 
-// refuseAfterMerge says why a command is not carried out; empty if it is, or if the pull request is open.
-func (p *pull) refuseAfterMerge(verb string) string {
+// refuseAfterMerge returns the reason why a command is not accepted after the merge. It returns an empty string if the command is
+// accepted, or if the pull request is open.
+func (p *pullState) refuseAfterMerge(verb string) string {
 	switch {
 	case p.merged == nil:
 		return ""
-	case len(p.touched.changes) == 0:
+	case len(p.impact.changes) == 0:
 		return "this pull request is closed and has no rollout; use quorate pause, quorate resume or quorate check with the name of the cluster"
 	case verb != "pause" && verb != "resume" && verb != "explain":
 		return "this pull request is no longer open, so it only takes pause, resume and explain"

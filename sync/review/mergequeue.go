@@ -13,11 +13,11 @@ import (
 type mergeGroup struct {
 	listed host.PullRequest
 	// planned is nil until its commit has been read.
-	planned *pull
+	planned *pullState
 	running bool
 }
 
-// syncMergeGroups lists the merge groups, and schedules those that need a plan. Their key in the schedule is their ref.
+// syncMergeGroups lists the merge groups and schedules those that need a plan. A group's key in the schedule is its ref.
 func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullRequest) {
 	listed, err := s.cfg.Host.MergeGroups(ctx, s.cfg.Branch)
 	if err != nil {
@@ -28,7 +28,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 	}
 	// The ref of a group can outlive its pull request.
 	listed = slices.DeleteFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Number == 0 })
-	// A ref does not say which other pull requests the group includes.
+	// A ref does not say which other pull requests the group includes, so one queued fork makes every group count as a fork.
 	hasFork := slices.ContainsFunc(listed, func(pr host.PullRequest) bool { return open[pr.Number].Fork })
 	groups := map[string]*mergeGroup{}
 	for _, pr := range listed {
@@ -39,14 +39,14 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		}
 		group.listed = pr
 		groups[pr.HeadRef] = group
-		if !group.running && (group.hasMoved() || s.aged(group.planned)) {
+		if !group.running && (group.hasMoved() || s.hasStalePlan(group.planned)) {
 			s.schedule.Waits(pr.HeadRef, 0)
 		}
 	}
 	s.mergeGroups = groups
 }
 
-func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.seen != g.listed }
+func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.lastSeen != g.listed }
 
 // reviewMergeGroup posts the statuses of a merge group, and schedules a retry if that failed.
 func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
@@ -74,24 +74,24 @@ func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
 func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry bool, err error) {
 	pr := group.listed
 	// Only a user with write access can queue a pull request, and that permits the plan of a fork.
-	permitted := &pull{permitted: pr.Head}
-	p, err := s.open(ctx, pr, s.mayPlan(pr, permitted))
+	permitted := &pullState{permittedHead: pr.Head}
+	p, err := s.loadPull(ctx, pr, s.mayPlan(pr, permitted))
 	if err != nil {
 		return false, err
 	}
-	p.seen = pr
-	p.permitted = pr.Head
+	p.lastSeen = pr
+	p.permittedHead = pr.Head
 	if group.planned != nil {
-		p.rows = group.planned.rows
+		p.plans = group.planned.plans
 	}
 	group.planned = p
-	if p.touched.landed {
-		return false, nil // the status that let it merge stays
+	if p.impact.alreadyMerged {
+		return false, nil // keep the status that allowed the merge
 	}
-	f := s.find(ctx, pr, p)
+	result := s.planPull(ctx, pr, p)
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	s.post(ctx, f.statuses()...)
+	s.postStatuses(ctx, result.commitStatuses()...)
 	return p.needsRetry(), nil
 }

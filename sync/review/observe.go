@@ -10,19 +10,21 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// An observation is what a reconcile saw of the things that the plan of a pull request depends on.
+// An observation summarizes the cluster state that pull request plans depend on, as one reconcile saw it.
 type observation struct {
-	// aws is a digest of the resources and instances as they were read at the time at.
+	// aws is a digest of the cluster's resources and instances, and at is when they were read.
 	aws string
 	at  time.Time
 	// blockers is a digest of what a change would wait for.
 	blockers [sha256.Size]byte
 }
 
-// changing replaces the digest of AWS while a plan is carried out: each step would otherwise have all plans made again.
-const changing = "changing"
+// digestChanging replaces the AWS digest while a plan is being applied. Otherwise every step would cause all pull requests to be
+// planned again.
+const digestChanging = "changing"
 
-// Observe takes the result of every reconcile. If it differs from the cluster's previous one, the plans of that cluster are made again.
+// Observe must be called with the result of every reconcile. If the cluster has changed since its previous reconcile, the pull
+// requests that change it are planned again.
 func (s *Service) Observe(cluster string, r reconcile.Result) {
 	s.mu.Lock()
 	last := s.observations[cluster]
@@ -30,24 +32,26 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
 	case r.Report.Acted() || r.Mode.Proceeds() && r.Status.Operation.InFlight:
-		next.aws = changing
+		next.aws = digestChanging
 		next.at = time.Time{}
 	case r.Err != nil:
-		return // it says nothing about the cluster
-	case next.aws == "" || next.aws == changing || !r.Planned.At.Equal(last.at):
-		next.aws = observed(r.Planned)
+		return // a failed reconcile says nothing about the cluster
+	case next.aws == "" || next.aws == digestChanging || !r.Planned.At.Equal(last.at):
+		next.aws = digestAWSState(r.Planned)
 		next.at = r.Planned.At
 	}
 	s.mu.Lock()
 	s.observations[cluster] = next
 	s.mu.Unlock()
-	// A reconcile that acts saw AWS as it was before.
-	if next.aws != last.aws || next.blockers != last.blockers || r.Report.Acted() && !r.Status.Operation.InFlight {
+	// A reconcile observes AWS before it acts, so the digests do not reflect a change that it has just completed.
+	completedChange := r.Report.Acted() && !r.Status.Operation.InFlight
+	if next.aws != last.aws || next.blockers != last.blockers || completedChange {
 		s.Moved(cluster)
 	}
 }
 
-// digestBlockers takes only the codes of conditions, whose texts have times and counts.
+// digestBlockers returns a digest of what blocks changes to the cluster, and of node readiness. It uses only the codes of
+// conditions, because their messages contain times and counts.
 func digestBlockers(r reconcile.Result) [sha256.Size]byte {
 	text := fmt.Appendln(nil, len(r.Planned.Blockers))
 	text = fmt.Appendln(text, r.Hold.Code, r.Planned.ReportedDrift().Code)
@@ -66,26 +70,27 @@ func (s *Service) Forget(cluster string) {
 	delete(s.observations, cluster)
 }
 
-// Moved says that a cluster has changed in AWS: plans of it are made again. If there are none, the Git host is not polled.
+// Moved records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no such plans,
+// the Git host is not polled.
 func (s *Service) Moved(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, watched := s.moved[cluster]; watched {
-		s.moved[cluster] = time.Now()
+	if _, watched := s.clusterChangedAt[cluster]; watched {
+		s.clusterChangedAt[cluster] = time.Now()
 		s.schedule.Wake("")
 	}
 }
 
-// watchCluster must be called before a cluster is planned.
+// watchCluster starts recording when a cluster changes in AWS. It must be called before the cluster is planned.
 func (s *Service) watchCluster(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, watched := s.moved[cluster]; !watched {
-		s.moved[cluster] = time.Time{}
+	if _, watched := s.clusterChangedAt[cluster]; !watched {
+		s.clusterChangedAt[cluster] = time.Time{}
 	}
 }
 
-// unwatchClusters forgets those that no open pull request or merge group touches. It needs the turn.
+// unwatchClusters stops watching the clusters that no open pull request or merge group changes. The caller holds s.workLock.
 func (s *Service) unwatchClusters() {
 	pulls := slices.Collect(maps.Values(s.pulls))
 	for _, group := range s.mergeGroups {
@@ -95,11 +100,11 @@ func (s *Service) unwatchClusters() {
 	}
 	touched := map[string]bool{}
 	for _, p := range pulls {
-		for _, c := range p.touched.changes {
+		for _, c := range p.impact.changes {
 			touched[c.name] = true
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.moved, func(cluster string, _ time.Time) bool { return !touched[cluster] })
+	maps.DeleteFunc(s.clusterChangedAt, func(cluster string, _ time.Time) bool { return !touched[cluster] })
 }

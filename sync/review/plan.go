@@ -22,161 +22,173 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// planLimit bounds one check of AWS.
-const planLimit = 3 * time.Minute
+// planTimeout limits the time to plan one cluster.
+const planTimeout = 3 * time.Minute
 
-// row is what is said of one cluster.
-type row struct {
+// A clusterPlan is the result of planning one cluster, in the form that the comment and the commit status show.
+type clusterPlan struct {
 	name, path string
 	state      commitstatus.State
-	why        condition.Condition // of the status; a success has a text and no code
-	file       string              // of the Cluster document, which selects the rules
+	why        condition.Condition // the description of the commit status; on success it has a text but no code
+	file       string              // the file with the Cluster document, which selects the rules
 	risk       diff.Risk
-	risks      []diff.Risk // of all changes; each needs its approvals
+	risks      []diff.Risk // the risks of all changes; each needs its own approvals
 	summary    render.Summary
 	notes      []string // sentences below the summary
-	body       string   // the folded details, in Markdown
-	full       string   // and as quorate plan prints it
-	// link is where its page is, and all where those of all plans of the commit shownOf are; empty if nowhere.
-	link, all, shownOf string
-	// plan and seen are digests: of what would change, and of what AWS had.
-	plan, seen string
-	at         time.Time
-	// files and ruled are what it was made for; a row that came of an error is never kept.
-	files, ruled string
-	again        bool // it is worth trying again without a change of the pull request
+	details    string   // the collapsible sections, in Markdown
+	fullText   string   // the plan as "quorate plan" prints it
+	// url links to the plan's page, and indexURL to all plans of the commit publishedHead. They are empty if there is no page.
+	url, indexURL, publishedHead string
+	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
+	planDigest, awsDigest string
+	plannedAt             time.Time
+	// filesHash and rulesKey identify the inputs of the plan; see [Service.isPlanCurrent].
+	filesHash, rulesKey string
+	retry               bool // planning failed, and a retry may succeed without any change to the pull request
 }
 
-// plan makes the rows of all changes, those that still hold from before.
-func (s *Service) plan(ctx context.Context, changes []change, before map[string]row) map[string]row {
-	rows := make([]row, len(changes))
+// planClusters plans the changed clusters concurrently and returns the plans by cluster name. It reuses the previous plans that
+// are still current.
+func (s *Service) planClusters(ctx context.Context, changes []change, previous map[string]clusterPlan) map[string]clusterPlan {
+	plans := make([]clusterPlan, len(changes))
 	var tasks errgroup.Group
 	tasks.SetLimit(s.cfg.Parallel)
 	for i, c := range changes {
-		if old, known := before[c.name]; known && s.holds(old, c) {
-			rows[i] = old
+		if old, known := previous[c.name]; known && s.isPlanCurrent(old, c) {
+			plans[i] = old
 			continue
 		}
 		tasks.Go(func() error {
-			rows[i] = s.planOne(ctx, c)
+			plans[i] = s.planCluster(ctx, c)
 			return nil
 		})
 	}
-	_ = tasks.Wait() // a row tells what went wrong
-	byName := map[string]row{}
-	for _, r := range rows {
-		byName[r.name] = r
+	_ = tasks.Wait() // errors are recorded in the plans
+	byName := map[string]clusterPlan{}
+	for _, plan := range plans {
+		byName[plan.name] = plan
 	}
 	return byName
 }
 
-// holds says that a row need not be made again: the merge result has the same files, the rules give it the same state store, and AWS is
-// not known to have moved since it was checked.
-func (s *Service) holds(r row, c change) bool {
+// isPlanCurrent reports whether a plan can be reused: it did not fail, its files and state store are the same, it has not
+// expired, and the cluster has not been seen to change in AWS since.
+func (s *Service) isPlanCurrent(plan clusterPlan, c change) bool {
 	s.mu.Lock()
-	moved := s.moved[c.name]
+	changedAt := s.clusterChangedAt[c.name]
 	s.mu.Unlock()
-	expired := s.cfg.MaxAge > 0 && time.Since(r.at) >= s.cfg.MaxAge
-	return !r.again && r.files == c.files && r.ruled == c.ruled() && !expired && !moved.After(r.at)
+	expired := s.cfg.MaxAge > 0 && time.Since(plan.plannedAt) >= s.cfg.MaxAge
+	sameInputs := plan.filesHash == c.filesHash && plan.rulesKey == c.rulesKey()
+	stale := expired || changedAt.After(plan.plannedAt)
+	return !plan.retry && sameInputs && !stale
 }
 
-// ruled is what the rules of the branch contribute to a plan: the cluster's state store, and whether it may be read.
-func (c change) ruled() string { return fmt.Sprint(c.want.ConfigBase, c.store, c.described) }
+// rulesKey encodes the plan inputs that depend on the base branch's rules: the cluster's state store, and whether it may be read.
+func (c change) rulesKey() string { return fmt.Sprint(c.want.ConfigBase, c.trustedStore, c.described) }
 
-func (s *Service) planOne(ctx context.Context, c change) (made row) {
+// planCluster plans one cluster. Errors and panics become a failed plan.
+func (s *Service) planCluster(ctx context.Context, c change) (result clusterPlan) {
 	s.watchCluster(c.name)
-	at := time.Now()
+	startedAt := time.Now()
 	defer func() {
 		if bug := recover(); bug != nil {
 			s.cfg.Log.Error("planning ended in a bug", "cluster", c.name, "bug", bug)
-			made = failedRow(c, condition.Of(condition.PlanningCrashed))
+			result = failedPlan(c, condition.Of(condition.ReconcileCrashed, "what", "planning failed", "detail", "the effect of this change is unknown"))
 		}
-		made.files, made.ruled, made.at = c.files, c.ruled(), at
+		result.filesHash = c.filesHash
+		result.rulesKey = c.rulesKey()
+		result.plannedAt = startedAt
 	}()
-	ctx, cancel := context.WithTimeout(ctx, planLimit)
+	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
 	planned, err := s.planManaged(ctx, c)
 	if err != nil {
-		return unplannedRow(c, err)
+		return planFromError(c, err)
 	}
-	if c.gone {
-		return goneRow(c, planned)
+	if c.removed {
+		return removalPlan(c, planned)
 	}
-	return plannedRow(c, planned)
+	return completedPlan(c, planned)
 }
 
-// failedRow is of a cluster that could not be planned, which must never count as success.
-func failedRow(c change, why condition.Condition) row {
-	return row{name: c.name, path: c.path, state: commitstatus.Error, why: why, summary: render.Summary{Headline: "planning failed"}, notes: []string{why.String()}, again: true}
+// failedPlan returns the result for a cluster that could not be planned. It must never count as a success.
+func failedPlan(c change, why condition.Condition) clusterPlan {
+	return clusterPlan{name: c.name, path: c.path, state: commitstatus.Error, why: why, summary: render.Summary{Headline: "planning failed"}, notes: []string{why.String()}, retry: true}
 }
 
-func plannedRow(c change, p reconcile.Planned) row {
-	r := described(c, p)
-	r.risk, r.risks, r.state = p.Plan.Risk(), slices.Collect(maps.Keys(p.Plan.Risks())), commitstatus.Success
-	r.why = noCondition(statusText(r, p))
+// completedPlan returns the result for a cluster that was planned. It is a failure if the plan has a forbidden change.
+func completedPlan(c change, p reconcile.Planned) clusterPlan {
+	plan := renderPlan(c, p)
+	plan.risk = p.Plan.Risk()
+	plan.risks = slices.Collect(maps.Keys(p.Plan.Risks()))
+	plan.state = commitstatus.Success
+	plan.why = noCondition(statusText(plan, p))
 	if p.Plan.EndsCluster() {
-		r.notes = append(r.notes, inventory(p)...)
+		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
-		r.state = commitstatus.Failure
-		r.why = forbidden[0].Reason.Prefix("refused: " + forbidden[0].Ref.String() + ": ")
+		plan.state = commitstatus.Failure
+		plan.why = forbidden[0].Reason.Prefix("refused: " + forbidden[0].Ref.String() + ": ")
 	}
-	return r
+	return plan
 }
 
-// goneRow is of a cluster whose manifest goes. Nothing is destroyed by that.
-func goneRow(c change, left reconcile.Planned) row {
-	r := described(c, left)
-	r.summary = render.Summary{Headline: "remove the manifests"}
-	if left.Gone() {
-		r.state, r.why = commitstatus.Success, noCondition(left.Ended())
-		r.notes = append(r.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
-		return r
+// removalPlan returns the result for a cluster whose manifests are removed. Removing them destroys nothing, so the result is a
+// failure unless the cluster is already deleted. remaining is a deletion plan, which lists what still exists.
+func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
+	plan := renderPlan(c, remaining)
+	plan.summary = render.Summary{Headline: "remove the manifests"}
+	if remaining.Gone() {
+		plan.state = commitstatus.Success
+		plan.why = noCondition(remaining.Ended())
+		plan.notes = append(plan.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
+		return plan
 	}
-	r.state = commitstatus.Failure
-	r.why = condition.Of(condition.ManifestWouldGo, "resources", len(left.Plan.Changes), "instances", len(left.Plan.Instances))
-	first := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
+	plan.state = commitstatus.Failure
+	plan.why = condition.Of(condition.OrphansCluster, "resources", len(remaining.Plan.Changes), "instances", len(remaining.Plan.Instances))
+	advice := "To delete the cluster, first commit the annotation quorate.dev/deletion with its name, and remove the folder when it is deleted."
 	if c.want.Policy.Deletion {
-		first = "Its deletion is not finished: remove the folder when the status says that it is."
+		advice = "Its deletion is not finished: remove the folder when the status says that it is."
 	}
-	r.notes = append(r.notes, "Removing the folder destroys nothing: the resources listed below would keep running, unmanaged.", first)
-	return r
+	plan.notes = append(plan.notes, "Removing the folder destroys nothing: the resources listed below would keep running, unmanaged.", advice)
+	return plan
 }
 
-func described(c change, p reconcile.Planned) row {
-	shown := p.Render()
+// renderPlan returns a clusterPlan with the texts and digests of p. The caller sets its state.
+func renderPlan(c change, p reconcile.Planned) clusterPlan {
+	rendered := p.Render()
 	var full strings.Builder
-	_ = render.Text(&full, shown, render.Plain) // a builder returns no error
-	return row{
-		name: c.name, path: c.path, file: c.want.File, summary: render.Summarize(shown), body: render.Details(shown), full: full.String(),
-		plan: p.Plan.Digest(), seen: observed(p),
+	_ = render.Text(&full, rendered, render.Plain) // a builder returns no error
+	return clusterPlan{
+		name: c.name, path: c.path, file: c.want.File, summary: render.Summarize(rendered), details: render.Details(rendered), fullText: full.String(),
+		planDigest: p.Plan.Digest(), awsDigest: digestAWSState(p),
 	}
 }
 
-// statusText is the commit status of a plan that can be applied.
-func statusText(r row, p reconcile.Planned) string {
+// statusText returns the commit status description for a plan that can be applied.
+func statusText(plan clusterPlan, p reconcile.Planned) string {
 	const maxHeadline = 80 // a host shows 140 characters
-	shown := p.Render()
-	parts := []string{p.Plan.RiskLabel() + ": " + printable.Shorten(r.summary.Headline, maxHeadline)}
-	if shown.Irreversible() {
+	rendered := p.Render()
+	parts := []string{p.Plan.RiskLabel() + ": " + printable.Shorten(plan.summary.Headline, maxHeadline)}
+	if rendered.Irreversible() {
 		parts = append(parts, "cannot be undone")
 	}
 	if p.Rollout.Seconds > 0 {
 		parts = append(parts, render.About(p.Rollout.Seconds))
 	}
-	if cost := shown.KnownCostChange(); cost != "" {
+	if cost := rendered.KnownCostChange(); cost != "" {
 		parts = append(parts, cost+" a month")
 	}
 	return strings.Join(parts, "; ")
 }
 
-// observed stands for what AWS had: 64 hex digits of SHA-256 over resources, ids and instances.
-func observed(p reconcile.Planned) string {
+// digestAWSState returns the hex SHA-256 of the resources, IDs, instances and leftovers that a plan observed in AWS.
+func digestAWSState(p reconcile.Planned) string {
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
 	write := func(value any) {
 		if encoder.Encode(value) != nil {
-			fmt.Fprintf(sum, "%+v\n", value) // the text stands for what JSON has no word for
+			fmt.Fprintf(sum, "%+v\n", value) // fall back to text for values that JSON cannot encode
 		}
 	}
 	for ref, resource := range p.State.Topology.All() {
@@ -192,21 +204,21 @@ func observed(p reconcile.Planned) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// show keeps the pages of the plans of this head, and returns where all of them are.
-func (s *Service) show(pr host.PullRequest, p *pull) (all string) {
-	for name, r := range p.rows {
-		if r.plan == "" {
+// publishPlans publishes a page for each plan that has none for this head yet. It returns the URL of the index of all plans.
+func (s *Service) publishPlans(pr host.PullRequest, p *pullState) (indexURL string) {
+	for name, plan := range p.plans {
+		if plan.planDigest == "" {
 			continue
 		}
-		if r.shownOf != pr.Head {
-			r.link, r.all = s.cfg.Show(render.Page{
-				Cluster: r.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: r.risk.String(), Text: r.why.String(),
-				Notes: r.notes, Plan: r.full, Digest: r.plan, Seen: r.seen, At: r.at,
+		if plan.publishedHead != pr.Head {
+			plan.url, plan.indexURL = s.cfg.Show(render.Page{
+				Cluster: plan.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: plan.risk.String(), Text: plan.why.String(),
+				Notes: plan.notes, Plan: plan.fullText, Digest: plan.planDigest, Seen: plan.awsDigest, At: plan.plannedAt,
 			})
-			r.shownOf = pr.Head
-			p.rows[name] = r
+			plan.publishedHead = pr.Head
+			p.plans[name] = plan
 		}
-		all = r.all
+		indexURL = plan.indexURL
 	}
-	return all
+	return indexURL
 }

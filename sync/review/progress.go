@@ -12,8 +12,9 @@ import (
 
 const (
 	progressCommentName = "rollout"
-	// barWidth is in characters. With more clusters than maxUnfolded, those that need no attention are folded.
-	barWidth    = 20
+	// barWidth is the width of the progress bar, in characters.
+	barWidth = 20
+	// maxUnfolded is the number of clusters above which those that need no attention are collapsed.
 	maxUnfolded = 3
 )
 
@@ -25,7 +26,8 @@ var inlineEscapes = strings.NewReplacer(
 
 func escapeInline(text string) string { return inlineEscapes.Replace(printable.Line(text)) }
 
-// progressComment is the comment on a merged pull request. It has nothing that changes by the clock alone.
+// progressComment renders the rollout comment on a merged pull request. Its text does not depend on the current time, so the
+// comment is edited only when a rollout changes.
 func progressComment(records []rollouts.Record) string {
 	var b strings.Builder
 	for _, r := range records {
@@ -44,7 +46,7 @@ func progressComment(records []rollouts.Record) string {
 
 func describeRollout(r rollouts.Record) string {
 	var b strings.Builder
-	row := func(label, text string) {
+	writeField := func(label, text string) {
 		if text != "" {
 			fmt.Fprintf(&b, "- **%s:** %s\n", label, escapeInline(text))
 		}
@@ -53,28 +55,28 @@ func describeRollout(r rollouts.Record) string {
 		filled := barWidth * r.Replaced / r.Instances
 		fmt.Fprintf(&b, "`%s%s` %s\n\n", strings.Repeat("█", filled), strings.Repeat("░", barWidth-filled), r.Progress())
 	}
-	row("Change", r.Change)
+	writeField("Change", r.Change)
 	if r.State == rollouts.InProgress {
-		row("Now", r.Reason.Message)
+		writeField("Now", r.Reason.Message)
 	} else {
-		row("Reason", strings.TrimPrefix(r.Reason.Message, "paused: "))
+		writeField("Reason", strings.TrimPrefix(r.Reason.Message, "paused: "))
 	}
 	if r.State != rollouts.Paused { // the last line of the comment says how to resume
-		row("To continue", r.Reason.Remedy)
+		writeField("To continue", r.Reason.Remedy)
 	}
-	row("Approved by", r.Approvers)
-	row("Rules overridden", r.Override)
-	row("Started", formatTime(r.Started))
+	writeField("Approved by", r.Approvers)
+	writeField("Rules overridden", r.Override)
+	writeField("Started", formatTime(r.Started))
 	if took := r.Duration(); took != "" {
-		row("Ended", formatTime(r.Ended)+", after "+took)
+		writeField("Ended", formatTime(r.Ended)+", after "+took)
 	}
 	if r.LowestQuorum.Members > 0 {
-		row("Lowest etcd quorum", r.LowestQuorum.String()+" members healthy")
+		writeField("Lowest etcd quorum", r.LowestQuorum.String()+" members healthy")
 	}
 	if len(r.Rollbacks) > 0 {
-		row("Rollbacks", printable.Some(r.Rollbacks, maxUnfolded, ", "))
+		writeField("Rollbacks", printable.Some(r.Rollbacks, maxUnfolded, ", "))
 	} else if r.Instances > 0 && r.Duration() != "" {
-		row("Rollbacks", "none")
+		writeField("Rollbacks", "none")
 	}
 	return b.String()
 }

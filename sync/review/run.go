@@ -13,66 +13,72 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-// maxRunningReviews bounds the pull requests that are planned side by side, and with that the calls to AWS.
+// maxRunningReviews limits how many pull requests are planned concurrently, and with that the calls to AWS.
 const maxRunningReviews = 4
 
-// A runningReview owns its pull request's entry in [Service.pulls].
+// A runningReview is a review in progress. It has exclusive use of its pull request's entry in [Service.pulls].
 type runningReview struct {
 	head string
-	// wake are the triggers that came meanwhile: the pull request's number, or empty for a poll.
+	// wake holds the schedule keys to trigger again after the review: the pull request's number, or "" for a poll.
 	wake map[string]bool
 }
 
-// Run follows pull requests until ctx ends. Reviews take turns, so that only one uses the mirror, the Git host and the
-// service's fields. A review gives up its turn while it plans or expands templates, so that a slow one delays no other.
+// Run reviews pull requests until ctx ends. A review holds s.workLock, so that only one at a time uses the mirror, the Git host
+// and the service's fields. It releases the lock while it plans or expands templates, so that a slow review does not delay
+// others.
 func (s *Service) Run(ctx context.Context) {
 	var reviews sync.WaitGroup
 	defer reviews.Wait()
 	slots := make(chan struct{}, maxRunningReviews)
 	for trigger := range s.schedule.Triggers(ctx) {
 		slots <- struct{}{}
-		s.turn <- struct{}{}
+		s.workLock <- struct{}{}
 		reviews.Go(func() {
-			defer func() { <-s.turn; <-slots }()
+			defer func() {
+				<-s.workLock
+				<-slots
+			}()
 			if ctx.Err() == nil {
 				s.handleTrigger(ctx, trigger)
 			}
 		})
-		// The next trigger is chosen only when it can be handled, so that those that come meanwhile are merged and ranked.
-		s.turn <- struct{}{}
-		<-s.turn
+		// Wait for the lock before taking the next trigger, so that the schedule can merge and prioritize those that arrive meanwhile.
+		s.workLock <- struct{}{}
+		<-s.workLock
 	}
 }
 
-// yieldTurn runs slow work that touches only the caller's own pull request.
-func (s *Service) yieldTurn(work func()) {
-	<-s.turn
-	defer func() { s.turn <- struct{}{} }()
+// runUnlocked releases s.workLock while it runs slow work. The work may touch only the caller's own pull request.
+func (s *Service) runUnlocked(work func()) {
+	<-s.workLock
+	defer func() { s.workLock <- struct{}{} }()
 	work()
 }
 
-// kopsOutOfTurn lets other reviews go on while kops reads manifests. The last check of a closed pull request keeps its turn:
-// nothing else would stop a second poll from repeating it.
-func (s *Service) kopsOutOfTurn(pr host.PullRequest, kops manifests.Kops) manifests.Kops {
+// unlockDuringKops wraps kops so that other reviews can run while it reads manifests. The final check of a closed pull request
+// keeps the lock, because nothing else would stop a second poll from repeating that check.
+func (s *Service) unlockDuringKops(pr host.PullRequest, kops manifests.Kops) manifests.Kops {
 	if s.running[pr.Number] == nil {
 		return kops
 	}
-	var yielding manifests.Kops
+	var wrapped manifests.Kops
 	if kops.Expand != nil {
-		yielding.Expand = func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
-			s.yieldTurn(func() { text, problems, err = kops.Expand(in) })
+		wrapped.Expand = func(in templates.Input) (text []byte, problems []kopsspec.Problem, err error) {
+			s.runUnlocked(func() { text, problems, err = kops.Expand(in) })
 			return text, problems, err
 		}
 	}
 	if kops.Schema != nil {
-		yielding.Schema = func(version string, documents []kopsspec.Source) (schema kopsspec.Schema, err error) {
-			s.yieldTurn(func() { schema, err = kops.Schema(version, documents) })
+		wrapped.Schema = func(version string, documents []kopsspec.Source) (schema kopsspec.Schema, err error) {
+			s.runUnlocked(func() { schema, err = kops.Schema(version, documents) })
 			return schema, err
 		}
 	}
-	return yielding
+	return wrapped
 }
 
+// handleTrigger handles one entry of the schedule. trigger.Cluster is a merge group's ref, a pull request's number, or "" for a
+// poll.
 func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 	if _, queued := host.ParseMergeGroup(trigger.Cluster, s.cfg.Branch); queued {
 		s.reviewMergeGroup(ctx, trigger.Cluster)
@@ -83,7 +89,7 @@ func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 		r.wake[trigger.Cluster] = true
 		return
 	}
-	open, err := s.list(ctx)
+	open, err := s.listOpenPulls(ctx)
 	pr, isOpen := open[number]
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -94,27 +100,28 @@ func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 		}
 	case trigger.Cluster == "":
 		s.syncMergeGroups(ctx, open)
-		s.sift(ctx, open)
+		s.enqueueChangedPulls(ctx, open)
 		s.followMerged(ctx, open, 0)
 	case isOpen:
 		s.runReview(ctx, pr)
 	default:
-		s.endClosed(ctx, open)
+		s.finishClosedPulls(ctx, open)
 		s.followMerged(ctx, open, number)
 	}
 }
 
+// runReview marks a pull request as running while it is reviewed, and then replays the triggers that arrived meanwhile.
 func (s *Service) runReview(ctx context.Context, pr host.PullRequest) {
 	r := &runningReview{head: pr.Head, wake: map[string]bool{}}
 	s.running[pr.Number] = r
-	s.one(kopsbin.ForPullRequest(ctx, pr.Fork), pr)
+	s.reviewAndRequeue(kopsbin.ForPullRequest(ctx, pr.Fork), pr)
 	delete(s.running, pr.Number)
 	for key := range r.wake {
 		s.schedule.Wake(key)
 	}
 }
 
-// deferPoll reports whether a pull request is being reviewed. If so, another poll follows that review.
+// deferPoll reports whether a pull request is being reviewed. If so, it schedules another poll for after that review.
 func (s *Service) deferPoll(number int) bool {
 	r, running := s.running[number]
 	if running {

@@ -18,43 +18,43 @@ import (
 )
 
 const (
-	// maxCommandAge is how old a command may be: what was said while no service ran is not done later.
+	// maxCommandAge is the age above which a command is refused, so that commands written during an outage do not run much later.
 	maxCommandAge = time.Hour
-	// maxAnswers bounds what is answered on one pull request.
+	// maxAnswers limits the number of replies on one pull request.
 	maxAnswers = 100
-	// explainLimit bounds what is written to explain one cluster, in bytes.
-	explainLimit = 10_000
+	// maxExplainBytes limits the reply to "/quorate explain" for one cluster.
+	maxExplainBytes = 10_000
 )
 
-// hearing is one check of what users said on a pull request.
-type hearing struct {
-	pr   host.PullRequest
-	p    *pull
-	ours map[string]host.Comment
+// A commandContext holds what is needed to run the commands on one pull request.
+type commandContext struct {
+	pr    host.PullRequest
+	state *pullState
+	// ownComments are the service's comments on the pull request, by name.
+	ownComments map[string]host.Comment
 }
 
-// runCommands answers each command that has no answer yet, in the order in which they were given. A command that
-// was carried out and not answered, because the process ended, is carried out again: each is such that
-// this changes nothing more.
-func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pull) error {
-	ours, err := s.cfg.Host.StickyComments(ctx, pr.Number)
+// runCommands runs and answers each unanswered command, oldest first, and then updates the stored approvals. If the process stops
+// between running a command and answering it, the command runs again, so all commands are idempotent.
+func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pullState) error {
+	ownComments, err := s.cfg.Host.StickyComments(ctx, pr.Number)
 	if err != nil {
 		return err
 	}
-	h := hearing{pr, p, ours}
-	h.permit()
+	cc := commandContext{pr, p, ownComments}
+	cc.restoreForkPermission()
 	comments, err := s.cfg.Host.Comments(ctx, pr.Number, time.Time{})
 	if err != nil {
 		return err
 	}
-	answers := len(ours)
+	answers := len(ownComments)
 	for _, c := range comments {
 		name := fmt.Sprintf("answer-%d", c.ID)
-		cmd, complaint, addressed := parse(c.Body)
-		if _, answered := ours[name]; !addressed || answered || answers >= maxAnswers {
+		cmd, usageError, isCommand := parseCommand(c.Body)
+		if _, answered := ownComments[name]; !isCommand || answered || answers >= maxAnswers {
 			continue
 		}
-		text, err := s.answer(ctx, h, c, cmd, complaint)
+		text, err := s.executeCommand(ctx, cc, c, cmd, usageError)
 		if err != nil {
 			return err
 		}
@@ -67,104 +67,112 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pull)
 	if s.cfg.PlanOnly || p.merged != nil {
 		return nil
 	}
-	return s.takeApprovals(ctx, h, comments)
+	return s.syncApprovals(ctx, cc, comments)
 }
 
-// answer carries out a command, or says why not. Only what is worth another try is an error.
-func (s *Service) answer(ctx context.Context, h hearing, c host.Comment, cmd command, complaint string) (string, error) {
-	reply := func(text string) string { return span(c.Author) + ": " + text + "\n" }
-	if complaint == "" {
+// executeCommand runs a command and returns the reply, which may be a refusal. refusal starts as the usage error from parsing, if
+// any. It returns an error only if a retry could help.
+func (s *Service) executeCommand(ctx context.Context, cc commandContext, c host.Comment, cmd command, refusal string) (string, error) {
+	reply := func(text string) string { return codeSpan(c.Author) + ": " + text + "\n" }
+	if refusal == "" {
 		role, err := s.cfg.Host.Role(ctx, c.Author)
 		if err != nil {
 			return "", err
 		}
-		complaint = cmd.allow(c, role)
+		refusal = cmd.authorizationRefusal(c, role)
 	}
-	if age := time.Since(c.At); complaint == "" && age > maxCommandAge {
-		complaint = "this comment is too old, because Quorate was not running; comment again if you still want it"
+	if age := time.Since(c.At); refusal == "" && age > maxCommandAge {
+		refusal = "this comment is too old, because Quorate was not running; comment again if you still want it"
 	}
-	complaint = cmp.Or(complaint, h.p.refuseAfterMerge(cmd.verb))
-	if complaint == "" && h.p.closed && cmd.verb == "plan" {
-		complaint = "the pull request is closed, so it is not planned"
+	refusal = cmp.Or(refusal, cc.state.refuseAfterMerge(cmd.verb))
+	if refusal == "" && cc.state.closed && cmd.verb == "plan" {
+		refusal = "the pull request is closed, so it is not planned"
 	}
-	if complaint == "" && s.cfg.PlanOnly && cmd.verb != "plan" && cmd.verb != "explain" {
-		complaint = "Quorate runs with --plan-only, so there is nothing to " + cmd.verb
+	isReadOnly := cmd.verb == "plan" || cmd.verb == "explain"
+	if refusal == "" && s.cfg.PlanOnly && !isReadOnly {
+		refusal = "Quorate runs with --plan-only, so there is nothing to " + cmd.verb
 	}
-	if complaint == "" && len(h.p.touched.changes) == 0 {
-		complaint = "this pull request has no cluster that could be planned"
+	if refusal == "" && len(cc.state.impact.changes) == 0 {
+		refusal = "this pull request has no cluster that could be planned"
 	}
-	if complaint != "" {
-		return reply(span(complaint)), nil
+	if refusal != "" {
+		return reply(codeSpan(refusal)), nil
 	}
-	do := map[string]func(context.Context, hearing, host.Comment, command) (string, error){
-		"plan": s.replan, "explain": s.explain, "pause": s.pause, "resume": s.resume, "roll": s.roll, "approve": s.approve,
+	handler := map[string]func(context.Context, commandContext, host.Comment, command) (string, error){
+		"plan": s.runPlan, "explain": s.runExplain, "pause": s.runPause, "resume": s.runResume, "roll": s.runRoll, "approve": s.runApprove,
 	}[cmd.verb]
-	text, err := do(ctx, h, c, cmd)
+	text, err := handler(ctx, cc, c, cmd)
 	return reply(text), err
 }
 
-// shownTo says why a comment cannot be about the present head: it was made before our comment showed that, or
-// what ours shows is not what we wrote. Hosts count in seconds: what came in the same one may have come before.
-func (h hearing) shownTo(c host.Comment) (saw shown, why string) {
-	plan := h.ours[commentName]
-	saw = readShown(plan.Body)
+// checkPlanWasSeen checks that the author of c could have seen the current plan. It returns the metadata of the plan comment, and
+// a refusal if that comment is outdated, was edited by a user, or is not older than c. Git hosts have timestamps of whole
+// seconds, so a comment from the same second may have come first.
+func (cc commandContext) checkPlanWasSeen(c host.Comment) (seen commentMetadata, refusal string) {
+	plan := cc.ownComments[commentName]
+	seen = parseCommentMetadata(plan.Body)
 	switch {
-	case saw.head != h.pr.Head:
-		why = fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", h.pr.Head)
-	case saw.hasOtherMerge(h.p.touched.changes):
-		why = "the base branch has changed the plan; review the new plan, and comment again"
-	case h.p.edited(plan):
-		why = "another user has edited the comment above; restore it with /quorate plan, review it, and comment again"
+	case seen.head != cc.pr.Head:
+		refusal = fmt.Sprintf("commit %.12s was pushed after the plan that you saw; review it, and comment again", cc.pr.Head)
+	case seen.hasOutdatedManifests(cc.state.impact.changes):
+		refusal = "the base branch has changed the plan; review the new plan, and comment again"
+	case cc.state.wasCommentEdited(plan):
+		refusal = "another user has edited the comment above; restore it with /quorate plan, review it, and comment again"
 	case !c.At.After(plan.At):
-		why = "the plan above is newer than your comment; review it, and comment again"
+		refusal = "the plan above is newer than your comment; review it, and comment again"
 	}
-	return saw, why
+	return seen, refusal
 }
 
-var permitted = regexp.MustCompile(`(?m)^<!-- plans ([0-9a-f]{40}) -->\s*$`)
+// permittedHeadMark matches the hidden line in a reply to "/quorate plan" that records the permitted head.
+var permittedHeadMark = regexp.MustCompile(`(?m)^<!-- plans ([0-9a-f]{40}) -->\s*$`)
 
-// permit lets a fork be planned if a reviewer asked for that before, as our answer tells.
-func (h hearing) permit() {
-	for name, c := range h.ours {
-		if m := permitted.FindStringSubmatch(c.Body); m != nil && m[1] == h.pr.Head && strings.HasPrefix(name, "answer-") {
-			h.p.permitted = h.pr.Head
+// restoreForkPermission permits planning a fork's head if one of the service's earlier replies shows that a reviewer asked for
+// it.
+func (cc commandContext) restoreForkPermission() {
+	for name, c := range cc.ownComments {
+		if m := permittedHeadMark.FindStringSubmatch(c.Body); m != nil && m[1] == cc.pr.Head && strings.HasPrefix(name, "answer-") {
+			cc.state.permittedHead = cc.pr.Head
 		}
 	}
 }
 
-func (s *Service) replan(_ context.Context, h hearing, c host.Comment, _ command) (string, error) {
-	if h.pr.Fork && s.cfg.NoSandbox != nil {
-		return span(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil //nolint:nilerr // it is the answer
+// runPlan handles "/quorate plan". It permits planning a fork, and discards the cached plans so that they are redone.
+func (s *Service) runPlan(_ context.Context, cc commandContext, c host.Comment, _ command) (string, error) {
+	if cc.pr.Fork && s.cfg.NoSandbox != nil {
+		return codeSpan(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil //nolint:nilerr // it is the answer
 	}
-	if h.pr.Fork && !s.cfg.Forks && h.p.permitted != h.pr.Head {
-		if _, why := h.shownTo(c); why != "" {
-			return span(why), nil
+	if cc.pr.Fork && !s.cfg.Forks && cc.state.permittedHead != cc.pr.Head {
+		if _, why := cc.checkPlanWasSeen(c); why != "" {
+			return codeSpan(why), nil
 		}
-		h.p.permitted = h.pr.Head
+		cc.state.permittedHead = cc.pr.Head
 	}
-	h.p.rows = nil
-	h.p.told = "" // also if the comment was edited
-	return fmt.Sprintf("`%.12s` is planned; see the comment above.\n<!-- plans %s -->", h.pr.Head, h.pr.Head), nil
+	cc.state.plans = nil
+	cc.state.lastComment = "" // rewrite the comment too, in case a user edited it
+	return fmt.Sprintf("`%.12s` is planned; see the comment above.\n<!-- plans %s -->", cc.pr.Head, cc.pr.Head), nil
 }
 
-func (s *Service) explain(_ context.Context, h hearing, _ host.Comment, _ command) (string, error) {
+// runExplain handles "/quorate explain". The reply has the current status of each cluster that the pull request changes.
+func (s *Service) runExplain(_ context.Context, cc commandContext, _ host.Comment, _ command) (string, error) {
 	var b strings.Builder
 	b.WriteString("this is the status of the clusters on the branch\n")
-	for _, c := range h.p.touched.changes {
-		if _, known := h.p.touched.branch[c.name]; !known {
-			fmt.Fprintf(&b, "\n%s is not on the branch yet.\n", span(c.name))
+	for _, c := range cc.state.impact.changes {
+		if _, known := cc.state.impact.baseClusters[c.name]; !known {
+			fmt.Fprintf(&b, "\n%s is not on the branch yet.\n", codeSpan(c.name))
 			continue
 		}
-		b.WriteString("\n" + block(s.cfg.Explain(c.name)))
+		b.WriteString("\n" + codeBlock(s.cfg.Explain(c.name)))
 	}
 	return b.String(), nil
 }
 
-// block is a text as it is, line by line, indented so that no fence in it could end it.
-func block(text string) string {
+// codeBlock formats text as a Markdown code block, truncated at about maxExplainBytes. It indents the lines instead of fencing
+// them, so that a fence in the text cannot end the block.
+func codeBlock(text string) string {
 	var b strings.Builder
 	for line := range strings.SplitSeq(text, "\n") {
-		if b.Len() > explainLimit {
+		if b.Len() > maxExplainBytes {
 			b.WriteString("    …\n")
 			break
 		}
@@ -173,116 +181,124 @@ func block(text string) string {
 	return b.String()
 }
 
-func (s *Service) pause(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
-	paused, err := s.updateClusters(ctx, h, func(store *state.Store) (bool, error) {
-		_, err := store.SetPause(ctx, state.Request{Reason: clip(cmd.argument), By: c.Author, Source: "comment", PullRequest: h.url()})
+// runPause handles "/quorate pause REASON" for each cluster that the pull request changes.
+func (s *Service) runPause(ctx context.Context, cc commandContext, c host.Comment, cmd command) (string, error) {
+	paused, err := s.updateClusters(ctx, cc, func(store *state.Store) (bool, error) {
+		_, err := store.SetPause(ctx, state.Request{Reason: shortenText(cmd.argument), By: c.Author, Source: "comment", PullRequest: cc.pullRequestURL()})
 		return true, err
 	})
 	var text []string
 	if len(paused) > 0 {
-		text = append(text, fmt.Sprintf("paused %s. A node that is being replaced is finished first. Comment `/quorate resume` to continue.", spans(paused)))
+		text = append(text, fmt.Sprintf("paused %s. A node that is being replaced is finished first. Comment `/quorate resume` to continue.", codeSpanList(paused)))
 	}
-	if others := slices.DeleteFunc(h.p.clusters(), func(name string) bool { return slices.Contains(paused, name) }); len(others) > 0 {
-		text = append(text, fmt.Sprintf("%s was not paused, because the branch does not name its state store; annotate it with `quorate.dev/paused`.", spans(others)))
+	if others := slices.DeleteFunc(cc.state.clusterNames(), func(name string) bool { return slices.Contains(paused, name) }); len(others) > 0 {
+		text = append(text, fmt.Sprintf("%s was not paused, because the branch does not name its state store; annotate it with `quorate.dev/paused`.", codeSpanList(others)))
 	}
 	return strings.Join(text, " "), err
 }
 
-func (s *Service) resume(ctx context.Context, h hearing, c host.Comment, _ command) (string, error) {
-	resumed, err := s.updateClusters(ctx, h, func(store *state.Store) (bool, error) {
-		ended, err := store.Resume(ctx, state.Request{By: c.Author, Source: "comment", PullRequest: h.url()})
+// runResume handles "/quorate resume". It ends pauses that a command started, but not a pause annotation in the manifest.
+func (s *Service) runResume(ctx context.Context, cc commandContext, c host.Comment, _ command) (string, error) {
+	resumed, err := s.updateClusters(ctx, cc, func(store *state.Store) (bool, error) {
+		ended, err := store.Resume(ctx, state.Request{By: c.Author, Source: "comment", PullRequest: cc.pullRequestURL()})
 		return ended != nil, err
 	})
 	if len(resumed) == 0 {
-		return fmt.Sprintf("no command paused %s. To end a pause in the manifest, or to resume a halted rollout, push a commit.", spans(h.p.clusters())), err
+		return fmt.Sprintf("no command paused %s. To end a pause in the manifest, or to resume a halted rollout, push a commit.", codeSpanList(cc.state.clusterNames())), err
 	}
-	annotated := slices.DeleteFunc(slices.Clone(resumed), func(name string) bool { return h.p.touched.branch[name].Policy.Paused == "" })
+	annotated := slices.DeleteFunc(slices.Clone(resumed), func(name string) bool { return cc.state.impact.baseClusters[name].Policy.Paused == "" })
 	if len(annotated) > 0 {
-		return fmt.Sprintf("resumed %s, but `quorate.dev/paused` still pauses %s; remove it in a commit.", spans(resumed), spans(annotated)), err
+		return fmt.Sprintf("resumed %s, but `quorate.dev/paused` still pauses %s; remove it in a commit.", codeSpanList(resumed), codeSpanList(annotated)), err
 	}
-	return fmt.Sprintf("%s goes on.", spans(resumed)), err
+	return fmt.Sprintf("%s goes on.", codeSpanList(resumed)), err
 }
 
-// updateClusters calls update for each cluster of the pull request whose state store the branch names, and returns those
-// that it changed: the author of a pull request could name any other. One store that
-// fails does not keep the others from being updated.
-func (s *Service) updateClusters(ctx context.Context, h hearing, update func(*state.Store) (bool, error)) (changed []string, failed error) {
-	for _, ch := range h.p.touched.changes {
+// updateClusters calls update with the store of each cluster that the pull request changes, and returns the clusters for which
+// update reported a change. It skips state stores that the base branch does not name, because the author could name any bucket.
+// An error in one store does not stop the others from being updated.
+func (s *Service) updateClusters(ctx context.Context, cc commandContext, update func(*state.Store) (bool, error)) (changed []string, errs error) {
+	for _, ch := range cc.state.impact.changes {
 		name := ch.name
-		cluster, known := h.p.touched.branch[name]
+		cluster, known := cc.state.impact.baseClusters[name]
 		if !known {
-			if cluster = ch.want; !ch.store {
+			if !ch.trustedStore {
 				continue
 			}
+			cluster = ch.want
 		}
 		store, err := s.cfg.ClusterStore(ctx, cluster)
 		updated := false
 		if err == nil {
 			updated, err = update(store)
 		}
-		if failed = errors.Join(failed, err); err == nil && updated {
+		errs = errors.Join(errs, err)
+		if err == nil && updated {
 			changed = append(changed, name)
 			s.cfg.OnCommand(name)
 		}
 	}
-	return changed, failed
+	return changed, errs
 }
 
-func (h hearing) url() string { return cmp.Or(h.pr.URL, fmt.Sprintf("#%d", h.pr.Number)) }
+func (cc commandContext) pullRequestURL() string {
+	return cmp.Or(cc.pr.URL, fmt.Sprintf("#%d", cc.pr.Number))
+}
 
-func (s *Service) roll(ctx context.Context, h hearing, c host.Comment, cmd command) (string, error) {
-	var of []string
-	for _, ch := range h.p.touched.changes {
-		was, known := h.p.touched.branch[ch.name]
-		if _, found := approval.FindGroup(was, cmd.argument); known && found {
-			of = append(of, ch.name)
+// runRoll handles "/quorate roll GROUP". On the base branch, exactly one of the changed clusters must have that instance group.
+func (s *Service) runRoll(ctx context.Context, cc commandContext, c host.Comment, cmd command) (string, error) {
+	var clusters []string
+	for _, ch := range cc.state.impact.changes {
+		onBase, known := cc.state.impact.baseClusters[ch.name]
+		if _, found := approval.FindGroup(onBase, cmd.argument); known && found {
+			clusters = append(clusters, ch.name)
 		}
 	}
-	if len(of) != 1 {
-		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request changes; it must be in exactly one, on the branch.", span(cmd.argument), len(of)), nil
+	if len(clusters) != 1 {
+		return fmt.Sprintf("%s is an instance group of %d of the clusters that this pull request changes; it must be in exactly one, on the branch.", codeSpan(cmd.argument), len(clusters)), nil
 	}
-	if err := s.cfg.Approvals.RequestRollout(of[0], cmd.argument, c.At); err != nil {
+	if err := s.cfg.Approvals.RequestRollout(clusters[0], cmd.argument, c.At); err != nil {
 		return "", err
 	}
-	s.cfg.OnCommand(of[0])
-	if err := s.audit(ctx, h, c, cmd, of[0]); err != nil {
+	s.cfg.OnCommand(clusters[0])
+	if err := s.auditCommand(ctx, cc, c, cmd, clusters[0]); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the instances of %s in %s that were launched before now will be replaced in a rolling update.", span(cmd.argument), span(of[0])), nil
+	return fmt.Sprintf("the instances of %s in %s that were launched before now will be replaced in a rolling update.", codeSpan(cmd.argument), codeSpan(clusters[0])), nil
 }
 
-func (p *pull) clusters() []string {
+func (p *pullState) clusterNames() []string {
 	var all []string
-	for _, c := range p.touched.changes {
+	for _, c := range p.impact.changes {
 		all = append(all, c.name)
 	}
 	return all
 }
 
-func spans(names []string) string {
+// codeSpanList formats up to maxListed names as code spans, separated by commas.
+func codeSpanList(names []string) string {
 	var all []string
 	for _, name := range names {
-		all = append(all, span(name))
+		all = append(all, codeSpan(name))
 	}
 	return printable.Some(all, maxListed, ", ")
 }
 
-// Command is a command in a comment that was carried out.
+// A Command is the audit record of a pull request command that was run.
 type Command struct {
 	Cluster string
-	// Verb is roll or approve, and Argument what was written behind it.
+	// Verb is "roll" or "approve". Argument is the text after the verb.
 	Verb, Argument string
 	By             string
-	// Pull is the URL of the pull request, Head its commit, and Commit that of the branch.
+	// Pull is the URL of the pull request. Head is its head commit, and Commit is the commit of the base branch.
 	Pull, Head, Commit string
 }
 
-// audit records a command for each of the clusters.
-func (s *Service) audit(ctx context.Context, h hearing, by host.Comment, cmd command, clusters ...string) error {
+// auditCommand records a command for each of the clusters.
+func (s *Service) auditCommand(ctx context.Context, cc commandContext, comment host.Comment, cmd command, clusters ...string) error {
 	for _, cluster := range clusters {
 		err := s.cfg.Audit(ctx, Command{
-			Cluster: cluster, Verb: cmd.verb, Argument: clip(cmd.argument), By: by.Author,
-			Pull: h.url(), Head: h.pr.Head, Commit: h.pr.BaseCommit,
+			Cluster: cluster, Verb: cmd.verb, Argument: shortenText(cmd.argument), By: comment.Author,
+			Pull: cc.pullRequestURL(), Head: cc.pr.Head, Commit: cc.pr.BaseCommit,
 		})
 		if err != nil {
 			return err

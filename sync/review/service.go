@@ -21,78 +21,89 @@ import (
 	"github.com/quorate/quorate/sync/schedule"
 )
 
-// A Service follows the open pull requests. What it keeps in memory saves work and nothing more: after a
-// restart everything is planned once again.
+// A Service reviews the open pull requests of a repository. Its in-memory state is only a cache: after a restart, every pull
+// request is planned again.
 type Service struct {
 	cfg       Config
 	schedule  *schedule.Schedule
 	manifests *manifests.Reader
 
-	// turn is a lock for the fields up to mu; see [Service.Run].
-	turn chan struct{}
-	// running are the reviews in progress, by pull request.
+	// workLock is a mutex, in the form of a channel, that guards the fields from here to mu. See [Service.Run].
+	workLock chan struct{}
+	// running holds the reviews in progress, by pull request number.
 	running map[int]*runningReview
-	pulls   map[int]*pull
-	// tracked are the pull requests that were open at their last check, so that the last comments on one are read even
-	// if it is closed while no service runs.
+	pulls   map[int]*pullState
+	// tracked holds the pull requests that were open at their last check. It is persisted, so that the last comments on a pull
+	// request are processed even if it is closed while no service is running.
 	tracked map[int]host.PullRequest
-	// merged are the pull requests whose rollouts are followed.
+	// merged holds the merged pull requests whose rollouts are being reported.
 	merged map[int]*mergedPull
-	// mergeGroups are those of the branch's merge queue, by ref.
+	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
 
 	mu sync.Mutex
-	// moved has the clusters that open pull requests have plans of, with the time at which each was last seen to change.
-	moved map[string]time.Time
-	// observations has that of each cluster's last reconcile.
+	// clusterChangedAt has an entry for each cluster that an open pull request has a plan for. The value is when the cluster was
+	// last seen to change in AWS.
+	clusterChangedAt map[string]time.Time
+	// observations holds the observation from each cluster's last reconcile.
 	observations map[string]observation
-	// heard are pull requests that the host told of.
-	heard map[int]bool
+	// notified holds the pull requests that a webhook has named since their last review.
+	notified map[int]bool
 }
 
-// pull is what is known of a pull request from the last check of it.
-type pull struct {
-	seen    host.PullRequest
-	touched touched
+// pullState is the cached state of a pull request as of its last review.
+type pullState struct {
+	lastSeen host.PullRequest
+	impact   pullImpact
+	// refused is the reason why the pull request cannot be planned at all, such as a merge conflict.
 	refused condition.Condition
-	rows    map[string]row
-	told    string // the comment as it was kept last
-	// toldUntil is when a freeze begins or ends, so that the comment must be written again; zero for never.
-	toldUntil time.Time
-	// permitted is the head of a fork that a reviewer asked to plan.
-	permitted string
-	// closed says that it is heard for the last time.
+	plans   map[string]clusterPlan // by cluster name
+	// lastComment is the body of the plan comment as this process last wrote it.
+	lastComment string
+	// commentExpires is when the comment must be rewritten because a freeze begins or ends. Zero means never.
+	commentExpires time.Time
+	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
+	permittedHead string
+	// closed is true once the pull request is no longer open.
 	closed bool
-	// merged is set for commands after that; see [Service.answerMerged].
+	// merged is set for commands that arrive after the final check. See [Service.answerMerged].
 	merged *mergedState
-	// goodbyes counts the tries to hear what was said before the pull request was closed.
-	goodbyes int
-	// unsettled says that the last poll found it changed: it is checked once more, for hosts count in
-	// seconds.
-	unsettled bool
+	// finalCheckAttempts counts the failed attempts to process the last comments of a closed pull request.
+	finalCheckAttempts int
+	// needsRecheck is true if the last review found the pull request changed. It is then checked once more, because the Git
+	// host's timestamps have a resolution of one second and could hide a second update.
+	needsRecheck bool
 }
 
-// New makes a service.
+// New creates a Service and loads the pull requests that an earlier process tracked.
 func New(cfg Config) (*Service, error) {
-	// A pull request that is due after a poll comes behind those that the host told of.
-	stream, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", Soon: time.Millisecond, FirstRetry: time.Second})
+	// Pull requests that a poll finds are queued behind those that a webhook named.
+	queue, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", Soon: time.Millisecond, FirstRetry: time.Second})
 	if err != nil {
 		return nil, err
 	}
 	s := &Service{
-		cfg: cfg, schedule: stream, pulls: map[int]*pull{}, tracked: map[int]host.PullRequest{}, merged: map[int]*mergedPull{},
-		moved: map[string]time.Time{}, observations: map[string]observation{}, heard: map[int]bool{}, turn: make(chan struct{}, 1), running: map[int]*runningReview{},
+		cfg:              cfg,
+		schedule:         queue,
+		workLock:         make(chan struct{}, 1),
+		running:          map[int]*runningReview{},
+		pulls:            map[int]*pullState{},
+		tracked:          map[int]host.PullRequest{},
+		merged:           map[int]*mergedPull{},
+		clusterChangedAt: map[string]time.Time{},
+		observations:     map[string]observation{},
+		notified:         map[int]bool{},
 	}
-	// No Judge: kops only sees the manifests of a pull request once they are valid and may be planned.
+	// The reader does not validate with kops. kops sees a pull request's manifests only once they are valid and may be planned.
 	s.manifests = &manifests.Reader{Owner: cfg.Owner, Repository: cfg.Repository, Path: cfg.Path}
 	return s, cfg.State.Load(&s.tracked)
 }
 
-// Hear takes what a webhook tells. It does not wait.
+// Hear schedules the work for a webhook event. It does not block.
 func (s *Service) Hear(e host.Heard) {
 	if e.Number > 0 {
 		s.mu.Lock()
-		s.heard[e.Number] = true
+		s.notified[e.Number] = true
 		s.mu.Unlock()
 		s.schedule.Wake(strconv.Itoa(e.Number))
 	}
@@ -102,7 +113,8 @@ func (s *Service) Hear(e host.Heard) {
 	}
 }
 
-func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
+// listOpenPulls returns the open pull requests into the service's branch, by number.
+func (s *Service) listOpenPulls(ctx context.Context) (map[int]host.PullRequest, error) {
 	all, err := s.cfg.Host.PullRequests(ctx)
 	if err != nil {
 		return nil, err
@@ -116,40 +128,42 @@ func (s *Service) list(ctx context.Context) (map[int]host.PullRequest, error) {
 	return open, nil
 }
 
-// sift asks for each pull request that there is something new of.
-func (s *Service) sift(ctx context.Context, open map[int]host.PullRequest) {
-	s.endClosed(ctx, open)
+// enqueueChangedPulls cleans up after closed pull requests, and schedules a review of each open one that has changed or has a
+// stale plan.
+func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.PullRequest) {
+	s.finishClosedPulls(ctx, open)
 	s.unwatchClusters()
 	for number, pr := range open {
 		if s.deferPoll(number) {
 			continue
 		}
 		p := s.pulls[number]
-		if p.hasMoved(pr) || p.hasNews(pr) || s.aged(p) {
+		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) {
 			s.schedule.Waits(strconv.Itoa(number), 0)
 		}
 	}
 }
 
-// hasMoved reports that the pull request is new, which p is nil for, or that its head or its base has changed.
-func (p *pull) hasMoved(pr host.PullRequest) bool {
-	return p == nil || p.seen.Head != pr.Head || p.seen.BaseCommit != pr.BaseCommit
+// hasMoved reports whether the head or the base of the pull request has changed. It is true for a new pull request, whose p is
+// nil.
+func (p *pullState) hasMoved(pr host.PullRequest) bool {
+	return p == nil || p.lastSeen.Head != pr.Head || p.lastSeen.BaseCommit != pr.BaseCommit
 }
 
-// hasNews reports that there may be comments to read or to write, although the plans may still hold.
-func (p *pull) hasNews(pr host.PullRequest) bool {
-	outdated := !p.toldUntil.IsZero() && !time.Now().Before(p.toldUntil)
-	return outdated || p.unsettled || !p.seen.Updated.Equal(pr.Updated)
+// mayHaveUpdates reports whether there may be comments to read or to write, even if the plans are still current.
+func (p *pullState) mayHaveUpdates(pr host.PullRequest) bool {
+	outdated := !p.commentExpires.IsZero() && !time.Now().Before(p.commentExpires)
+	return outdated || p.needsRecheck || !p.lastSeen.Updated.Equal(pr.Updated)
 }
 
-// needsRetry reports a failure that may end without a change of the pull request.
-func (p *pull) needsRetry() bool {
-	for _, r := range p.rows {
-		if r.again {
+// needsRetry reports whether the last review had a failure that a retry might fix without any change to the pull request.
+func (p *pullState) needsRetry() bool {
+	for _, plan := range p.plans {
+		if plan.retry {
 			return true
 		}
 	}
-	return p.touched.retry
+	return p.impact.retry
 }
 
 // findNextFreezeChange returns the first time after now at which a freeze begins or ends; zero if none does.
@@ -167,28 +181,30 @@ func findNextFreezeChange(r rules.Rules, now time.Time) time.Time {
 	return slices.MinFunc(changes, time.Time.Compare)
 }
 
-func (s *Service) aged(p *pull) bool {
-	return slices.ContainsFunc(p.touched.changes, func(c change) bool {
-		r, planned := p.rows[c.name]
-		return planned && !r.again && !s.holds(r, c)
+// hasStalePlan reports whether any plan of the pull request is out of date. It ignores failed plans, which have their own
+// retries.
+func (s *Service) hasStalePlan(p *pullState) bool {
+	return slices.ContainsFunc(p.impact.changes, func(c change) bool {
+		plan, planned := p.plans[c.name]
+		return planned && !plan.retry && !s.isPlanCurrent(plan, c)
 	})
 }
 
-// one checks one pull request, and asks for it again if that failed.
-func (s *Service) one(ctx context.Context, pr host.PullRequest) {
+// reviewAndRequeue reviews one pull request, logs the outcome, and schedules a retry if the review failed.
+func (s *Service) reviewAndRequeue(ctx context.Context, pr host.PullRequest) {
 	number := pr.Number
 	s.mu.Lock()
-	heard := s.heard[number]
-	delete(s.heard, number)
+	notified := s.notified[number]
+	delete(s.notified, number)
 	s.mu.Unlock()
 	began := time.Now()
-	again, err := s.review(ctx, pr, heard)
+	retry, err := s.reviewPull(ctx, pr, notified)
 	key := strconv.Itoa(number)
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
 		s.cfg.Log.Warn("pull request", "number", number, "head", pr.Head, "error", err, "again", s.schedule.Fails(key))
-	case again:
+	case retry:
 		s.cfg.Log.Warn("pull request: not all could be planned", "number", number, "head", pr.Head, "again", s.schedule.Fails(key))
 	default:
 		s.schedule.Settles(key)
@@ -196,77 +212,88 @@ func (s *Service) one(ctx context.Context, pr host.PullRequest) {
 	}
 }
 
-// review brings everything that is said of a pull request up to date. again asks for another try although
-// all was said.
-func (s *Service) review(ctx context.Context, pr host.PullRequest, heard bool) (again bool, err error) {
+// reviewPull runs the pull request's new commands, plans it, and updates its commit statuses and its comment. notified is true if
+// a webhook triggered the review. retry is true if the results were posted but include a failure that is worth retrying.
+func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified bool) (retry bool, err error) {
 	p := s.pulls[pr.Number]
 	moved := p.hasMoved(pr)
 	if moved {
-		fresh, err := s.open(ctx, pr, s.mayPlan(pr, p))
+		fresh, err := s.loadPull(ctx, pr, s.mayPlan(pr, p))
 		if err != nil {
 			return false, err
 		}
-		if p != nil && fresh.touched.landed {
-			return false, nil // the approvals are read against p when the host reports the merge
+		if p != nil && fresh.impact.alreadyMerged {
+			return false, nil // keep p: the approvals are checked against it once the host reports the merge
 		}
 		if p != nil {
-			fresh.rows = p.rows
-			fresh.told = p.told
-			fresh.permitted = p.permitted
+			fresh.plans = p.plans
+			fresh.lastComment = p.lastComment
+			fresh.permittedHead = p.permittedHead
 		}
 		p = fresh
 		s.pulls[pr.Number] = p
 	}
-	var unheard error // it does not block a plan
-	if moved || heard || p.hasNews(pr) {
-		unheard = s.runCommands(ctx, pr, p)
+	var commandErr error // returned at the end, so that it does not prevent planning
+	if moved || notified || p.mayHaveUpdates(pr) {
+		commandErr = s.runCommands(ctx, pr, p)
 	}
-	p.unsettled = unheard != nil || heard || moved || !p.seen.Updated.Equal(pr.Updated)
-	p.seen = pr
-	if err := s.track(pr); err != nil {
+	changed := notified || moved || !p.lastSeen.Updated.Equal(pr.Updated)
+	p.needsRecheck = commandErr != nil || changed
+	p.lastSeen = pr
+	if err := s.trackPull(pr); err != nil {
 		return false, err
 	}
-	if err := s.expandAgain(ctx, pr, p, moved); err != nil {
+	if err := s.reloadIfNeeded(ctx, pr, p, moved); err != nil {
 		return false, err
 	}
-	if err := s.findUnapplied(pr, p.touched); err != nil {
+	if err := s.findUnapplied(pr, p.impact); err != nil {
 		return false, err
 	}
-	f := s.find(ctx, pr, p)
+	result := s.planPull(ctx, pr, p)
 	if ctx.Err() != nil {
-		return false, ctx.Err() // what was broken off says nothing
+		return false, ctx.Err() // do not report plans that were canceled
 	}
-	s.post(ctx, f.statuses()...)
-	if err := s.tell(ctx, p, f); err != nil {
+	s.postStatuses(ctx, result.commitStatuses()...)
+	if err := s.updateComment(ctx, p, result); err != nil {
 		return false, err
 	}
-	p.toldUntil = findNextFreezeChange(f.rules, f.at)
-	return p.needsRetry(), unheard
+	p.commentExpires = findNextFreezeChange(result.rules, result.at)
+	return p.needsRetry(), commandErr
 }
 
-// mayPlan reports whether kops may see the head of a pull request. p is nil for a new one.
-func (s *Service) mayPlan(pr host.PullRequest, p *pull) bool {
-	return !pr.Fork || s.cfg.NoSandbox == nil && (s.cfg.Forks || p != nil && p.permitted == pr.Head)
+// mayPlan reports whether kops may be run on the head of a pull request. A fork needs the sandbox, and either [Config.Forks] or a
+// reviewer's request. p is nil for a new pull request.
+func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
+	if !pr.Fork {
+		return true
+	}
+	if s.cfg.NoSandbox != nil {
+		return false
+	}
+	return s.cfg.Forks || p != nil && p.permittedHead == pr.Head
 }
 
-// expandAgain reads a pull request once more if its templates may be expanded by now, or if kops could not be run last time.
-func (s *Service) expandAgain(ctx context.Context, pr host.PullRequest, p *pull, moved bool) error {
-	pending := p.touched.notExpanded > 0 && p.refused.Code == "" || p.touched.retry && !moved
-	if !pending || !s.mayPlan(pr, p) {
+// reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
+func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, p *pullState, moved bool) error {
+	awaitsExpansion := p.impact.notExpanded > 0 && p.refused.Code == ""
+	kopsFailedEarlier := p.impact.retry && !moved
+	needsReload := awaitsExpansion || kopsFailedEarlier
+	if !needsReload || !s.mayPlan(pr, p) {
 		return nil
 	}
-	fresh, err := s.open(ctx, pr, true)
+	fresh, err := s.loadPull(ctx, pr, true)
 	if err == nil {
-		p.touched = fresh.touched
+		p.impact = fresh.impact
 		p.refused = fresh.refused
 	}
 	return err
 }
 
-// open reads what the pull request touches. What its author must repair is no error.
-func (s *Service) open(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pull, error) {
-	p := &pull{}
-	t, err := s.touch(ctx, pr, mayPlan)
+// loadPull fetches a pull request and computes its impact. A problem that the author must fix is recorded in the result's refused
+// field, and is not returned as an error.
+func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
+	p := &pullState{}
+	impact, err := s.fetchImpact(ctx, pr, mayPlan)
 	switch {
 	case errors.Is(err, gitrepo.ErrTooLarge):
 		p.refused = condition.Of(condition.PullRequestTooLarge, "why", err)
@@ -275,134 +302,138 @@ func (s *Service) open(ctx context.Context, pr host.PullRequest, mayPlan bool) (
 	case err != nil:
 		return nil, err
 	}
-	if n := max(len(t.changes), t.notExpanded); n > s.cfg.MaxClusters {
-		p.refused = condition.Of(condition.TooManyClusters, "count", n, "most", s.cfg.MaxClusters)
-		t.changes = nil
+	if n := max(len(impact.changes), impact.notExpanded); n > s.cfg.MaxClusters {
+		p.refused = condition.Of(condition.PullRequestTooLarge, "why", fmt.Sprintf("it touches %d clusters, and the limit is %d", n, s.cfg.MaxClusters))
+		impact.changes = nil
 	}
-	p.touched = t
-	if len(t.conflicts) > 0 {
-		p.refused = t.conflict(pr.Base)
+	p.impact = impact
+	if len(impact.conflicts) > 0 {
+		p.refused = impact.conflictReason(pr.Base)
 	}
 	return p, nil
 }
 
-func (s *Service) touch(ctx context.Context, pr host.PullRequest, mayPlan bool) (touched, error) {
+// fetchImpact fetches the head and the base of a pull request and computes its impact. It fails if either ref has moved.
+func (s *Service) fetchImpact(ctx context.Context, pr host.PullRequest, mayPlan bool) (pullImpact, error) {
 	for ref, want := range map[string]string{pr.HeadRef: pr.Head, "refs/heads/" + pr.Base: pr.BaseCommit} {
 		got, err := s.cfg.Repository.Fetch(ctx, ref)
 		if err != nil {
-			return touched{}, err
+			return pullImpact{}, err
 		}
 		if got != want {
-			return touched{}, fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
+			return pullImpact{}, fmt.Errorf("%s is %.12s and not %.12s: it moved while it was planned", ref, got, want)
 		}
 	}
-	return s.between(ctx, pr, mayPlan)
+	return s.computeImpact(ctx, pr, mayPlan)
 }
 
-// between finds what merging a pull request would change. Both of its commits must be in the mirror.
-func (s *Service) between(ctx context.Context, pr host.PullRequest, mayPlan bool) (touched, error) {
+// computeImpact finds what merging a pull request would change. Its head and its base must be in the mirror.
+func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, mayPlan bool) (pullImpact, error) {
 	result, err := s.cfg.Repository.Merge(pr.BaseCommit, pr.Head)
 	if err != nil {
-		return touched{}, err
+		return pullImpact{}, err
 	}
 	branch, merged, err := s.readUnits(ctx, result.Commit, pr, mayPlan)
 	if err != nil {
-		return touched{}, err
+		return pullImpact{}, err
 	}
-	t := compare(branch, merged)
-	t.landed = result.Landed
-	t.trust(s.stateStore(pr.BaseCommit))
-	s.markDescribed(t, pr.BaseCommit)
-	s.markBehind(t.changes, pr.Head, result.Commit)
-	if t.conflicts = result.Conflicts; len(t.conflicts) > 0 {
-		t.problems = nil // they may come from the half-merged files
-		return t, nil
+	impact := compareUnits(branch, merged)
+	impact.alreadyMerged = result.Landed
+	impact.markTrustedStores(s.stateStore(pr.BaseCommit))
+	s.markDescribed(impact, pr.BaseCommit)
+	s.markBehind(impact.changes, pr.Head, result.Commit)
+	impact.conflicts = result.Conflicts
+	if len(impact.conflicts) > 0 {
+		impact.problems = nil // they may come from the half-merged files
+		return impact, nil
 	}
-	var texts [2][]byte
+	var texts [2][]byte // quorate.yaml before and after the merge
 	for i, commit := range []string{pr.BaseCommit, result.Commit} {
 		if texts[i], err = s.cfg.Repository.File(commit, rules.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return t, err
+			return impact, err
 		}
 	}
-	if t.rules = !bytes.Equal(texts[0], texts[1]); t.rules {
-		t.problems = append(t.problems, s.cfg.Rules(result.Commit)...)
+	impact.rulesChanged = !bytes.Equal(texts[0], texts[1])
+	if impact.rulesChanged {
+		impact.problems = append(impact.problems, s.cfg.Rules(result.Commit)...)
 	}
-	if t.rules && len(t.errors()) == 0 {
-		t.ruled = rulesChange(texts, filesOf(merged))
-		t.problems = append(t.problems, s.readRules(result.Commit).Unmatched(filesOf(merged))...)
+	if impact.rulesChanged && len(impact.errorProblems()) == 0 {
+		impact.ruleChanges = diffRules(texts, manifestPaths(merged))
+		impact.problems = append(impact.problems, s.readRules(result.Commit).Unmatched(manifestPaths(merged))...)
 	}
-	return t, nil
+	return impact, nil
 }
 
-// find plans what may be planned.
-func (s *Service) find(ctx context.Context, pr host.PullRequest, p *pull) finding {
-	f := finding{pull: p, pr: pr, rules: s.readRules(pr.BaseCommit), at: time.Now()}
-	if !s.mayPlan(pr, p) && len(p.touched.changes) > 0 && p.refused.Code == "" {
-		f.blocked = condition.Of(condition.ForkNotPlanned)
+// planPull plans the clusters that the pull request changes, unless it is refused or is a fork that may not be planned.
+func (s *Service) planPull(ctx context.Context, pr host.PullRequest, p *pullState) reviewResult {
+	result := reviewResult{pullState: p, pr: pr, rules: s.readRules(pr.BaseCommit), at: time.Now()}
+	if !s.mayPlan(pr, p) && len(p.impact.changes) > 0 && p.refused.Code == "" {
+		result.blocked = condition.Of(condition.ForkNotPlanned)
 	}
-	if f.blocked.Code != "" && s.cfg.NoSandbox != nil {
-		f.blocked = condition.Of(condition.ForkNeedsSandbox, "why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
+	if result.blocked.Code != "" && s.cfg.NoSandbox != nil {
+		result.blocked = condition.Of(condition.ForkNeedsSandbox, "why", condition.Long{Whole: s.cfg.NoSandbox.Error(), Short: "see the comment"})
 	}
-	if len(p.touched.changes) == 0 || p.refused.Code != "" || f.blocked.Code != "" {
-		p.rows = nil
-		return f
+	if len(p.impact.changes) == 0 || p.refused.Code != "" || result.blocked.Code != "" {
+		p.plans = nil
+		return result
 	}
-	if !p.planned() {
-		s.post(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUp, State: commitstatus.Pending, Description: "planning"})
+	if !p.isFullyPlanned() {
+		s.postStatuses(ctx, commitstatus.Status{Commit: pr.Head, Context: rollUpContext, State: commitstatus.Pending, Description: "planning"})
 	}
-	s.yieldTurn(func() { p.rows = s.plan(ctx, p.touched.changes, p.rows) })
-	f.all = s.show(pr, p)
-	return f
+	s.runUnlocked(func() { p.plans = s.planClusters(ctx, p.impact.changes, p.plans) })
+	result.indexURL = s.publishPlans(pr, p)
+	return result
 }
 
-// planned says that every cluster has been planned as the pull request has it now.
-func (p *pull) planned() bool {
-	return !slices.ContainsFunc(p.touched.changes, func(c change) bool { return p.rows[c.name].files != c.files })
+// isFullyPlanned reports whether every changed cluster has a plan for its current files.
+func (p *pullState) isFullyPlanned() bool {
+	return !slices.ContainsFunc(p.impact.changes, func(c change) bool { return p.plans[c.name].filesHash != c.filesHash })
 }
 
-// tell keeps the comment. A pull request that never touched a cluster gets none.
-func (s *Service) tell(ctx context.Context, p *pull, f finding) error {
-	body := f.comment()
-	if body == p.told || f.touched.landed {
+// updateComment creates or updates the plan comment. A pull request that has never changed a cluster gets no comment.
+func (s *Service) updateComment(ctx context.Context, p *pullState, result reviewResult) error {
+	body := result.renderComment()
+	if body == p.lastComment || result.impact.alreadyMerged {
 		return nil
 	}
-	if f.touched.nothing() && f.refused.Code == "" && p.told == "" {
-		ours, err := s.cfg.Host.StickyComments(ctx, f.pr.Number)
-		if _, spoken := ours[commentName]; err != nil || !spoken {
+	if result.impact.isEmpty() && result.refused.Code == "" && p.lastComment == "" {
+		ownComments, err := s.cfg.Host.StickyComments(ctx, result.pr.Number)
+		if _, hasComment := ownComments[commentName]; err != nil || !hasComment {
 			return err
 		}
 	}
-	if p.told != "" && slices.ContainsFunc(f.touched.changes, func(c change) bool { return len(c.unapplied) > 0 }) {
-		// An approval that came while the plan was made would seem older than the comment after this edit.
-		if err := s.runCommands(ctx, f.pr, p); err != nil {
-			p.unsettled = true
+	if p.lastComment != "" && slices.ContainsFunc(result.impact.changes, func(c change) bool { return len(c.unapplied) > 0 }) {
+		// Process approvals that arrived during planning first. After this edit they would seem older than the comment.
+		if err := s.runCommands(ctx, result.pr, p); err != nil {
+			p.needsRecheck = true
 		}
 	}
-	if err := s.cfg.Host.Keep(ctx, f.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: f.all}); err != nil {
+	if err := s.cfg.Host.Keep(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: result.indexURL}); err != nil {
 		return err
 	}
-	p.told = body
+	p.lastComment = body
 	return nil
 }
 
-// stateStore is what quorate.yaml says at a commit of where clusters are kept.
+// stateStore returns the default state store from quorate.yaml at a commit.
 func (s *Service) stateStore(commit string) string { return s.readRules(commit).StateStore }
 
-// readRules returns no rules for a commit without a valid quorate.yaml.
+// readRules returns the rules at a commit, or the zero value if quorate.yaml is missing or invalid.
 func (s *Service) readRules(commit string) rules.Rules {
 	data, _ := s.cfg.Repository.File(commit, rules.File)
-	read, _ := rules.Read(data)
-	return read
+	parsed, _ := rules.Read(data)
+	return parsed
 }
 
-// rulesChange tells what the step from one quorate.yaml to another means to clusters, whose manifests are named by cluster.
-func rulesChange(texts [2][]byte, manifests map[string]string) []rules.Change {
-	var read [2]rules.Rules
+// diffRules describes how the change from texts[0] to texts[1], two versions of quorate.yaml, affects each cluster. manifests
+// maps each cluster name to the path of its manifest.
+func diffRules(texts [2][]byte, manifests map[string]string) []rules.Change {
+	var parsed [2]rules.Rules
 	for i, text := range texts {
 		var problems []desired.Problem
-		if read[i], problems = rules.Read(text); text != nil && len(problems) > 0 {
+		if parsed[i], problems = rules.Read(text); text != nil && len(problems) > 0 {
 			return []rules.Change{{Says: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
 		}
 	}
-	return rules.Changes(read[0], read[1], manifests)
+	return rules.Changes(parsed[0], parsed[1], manifests)
 }

@@ -363,7 +363,7 @@ func TestTooMuchIsRefusedWithASentence(t *testing.T) {
 		d.propose(8, "f", many)
 		d.serve(t, func(c *Config) { c.MaxClusters = 2 })
 		after(time.Second)
-		contains(t, "many", d.status("b", "quorate/plan"), "failure: it touches 3 clusters, and no more than 2")
+		contains(t, "many", d.status("b", "quorate/plan"), "failure: the pull request is too large: it touches 3 clusters, and the limit is 2")
 		contains(t, "unrelated", d.status("f", "quorate/plan"), "failure: it shares no history with main")
 		if got := d.looked(); got != "" {
 			t.Errorf("AWS was checked for %q", got)

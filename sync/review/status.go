@@ -17,101 +17,106 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// rollUp is the context that stands for a whole pull request, and of each cluster with its name behind it.
-const rollUp = "quorate/plan"
+// rollUpContext is the context of the commit status for the whole pull request. A cluster's status has the context
+// rollUpContext/NAME.
+const rollUpContext = "quorate/plan"
 
-// finding is all that is known of one pull request.
-type finding struct {
-	*pull
+// A reviewResult holds everything needed to render the commit statuses and the comment of one pull request.
+type reviewResult struct {
+	*pullState
 	pr host.PullRequest
-	// blocked says why it is not planned until a user with write access asks for it.
+	// blocked is the reason why a pull request from a fork is not planned. It is zero otherwise.
 	blocked condition.Condition
-	// rules are those of the branch.
+	// rules are the rules of the base branch.
 	rules rules.Rules
-	// at is the time for which the rules are described.
+	// at is the time of the review, which determines the freezes that the comment mentions.
 	at time.Time
-	// all is where the pages of the plans are; empty if nowhere.
-	all string
+	// indexURL links to the pages of all plans. It is empty if there are none.
+	indexURL string
 }
 
-// statuses are what is posted on the head: one for each cluster, and the roll-up.
-func (f finding) statuses() []commitstatus.Status {
+// commitStatuses returns the statuses for the head commit: one for each cluster, and the roll-up.
+func (res reviewResult) commitStatuses() []commitstatus.Status {
 	var all []commitstatus.Status
 	add := func(context string, state commitstatus.State, why condition.Condition, link string) {
-		all = append(all, commitstatus.Status{Commit: f.pr.Head, Context: context, State: state, Description: commitstatus.Describe(why), URL: link})
+		all = append(all, commitstatus.Status{Commit: res.pr.Head, Context: context, State: state, Description: commitstatus.Describe(why), URL: link})
 	}
-	for _, name := range f.touched.broken {
-		add(rollUp+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")
+	for _, name := range res.impact.invalidClusters {
+		add(rollUpContext+"/"+name, commitstatus.Failure, condition.Of(condition.ClusterNotPlanned), "")
 	}
-	if len(f.touched.conflicts) > 0 { // an earlier plan of the same head may have succeeded
-		for _, name := range f.clusters() {
-			add(rollUp+"/"+name, commitstatus.Failure, f.refused, "")
+	if len(res.impact.conflicts) > 0 { // an earlier plan of the same head may have succeeded
+		for _, name := range res.clusterNames() {
+			add(rollUpContext+"/"+name, commitstatus.Failure, res.refused, "")
 		}
 	}
-	for _, r := range f.sorted() {
-		add(rollUp+"/"+r.name, r.state, r.why, r.link)
+	for _, plan := range res.sortedPlans() {
+		add(rollUpContext+"/"+plan.name, plan.state, plan.why, plan.url)
 	}
-	state, why := f.verdict()
-	add(rollUp, state, why, f.all)
+	state, why := res.rollUpStatus()
+	add(rollUpContext, state, why, res.indexURL)
 	return all
 }
 
-func (f finding) sorted() []row {
-	return slices.SortedFunc(maps.Values(f.rows), func(a, b row) int { return strings.Compare(a.name, b.name) })
+func (res reviewResult) sortedPlans() []clusterPlan {
+	return slices.SortedFunc(maps.Values(res.plans), func(a, b clusterPlan) int { return strings.Compare(a.name, b.name) })
 }
 
-// verdict is the roll-up. It is green only if every cluster that is touched has a plan that may be carried
-// out, or none is touched.
-func (f finding) verdict() (commitstatus.State, condition.Condition) {
-	switch problems := f.touched.errors(); {
-	case f.refused.Code != "":
-		return commitstatus.Failure, f.refused
+// rollUpStatus returns the state and description of the status for the whole pull request. It is a success only if every changed
+// cluster has a plan that can be applied, or if no cluster changes.
+func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition) {
+	switch problems := res.impact.errorProblems(); {
+	case res.refused.Code != "":
+		return commitstatus.Failure, res.refused
 	case len(problems) > 0:
 		return commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", desired.Brief(problems))
-	case f.blocked.Code != "":
-		return commitstatus.Pending, f.blocked
+	case res.blocked.Code != "":
+		return commitstatus.Pending, res.blocked
 	}
 	state := commitstatus.Success
-	why := noCondition(f.success())
-	for _, r := range f.sorted() {
-		if severity(r.state) > severity(state) {
-			state, why = r.state, r.why.Prefix(r.name+": ")
+	why := noCondition(res.successText())
+	for _, plan := range res.sortedPlans() {
+		if severity(plan.state) > severity(state) {
+			state = plan.state
+			why = plan.why.Prefix(plan.name + ": ")
 		}
 	}
 	return state, why
 }
 
-// noCondition is the text of a status that waits for nothing.
+// noCondition wraps plain text as a condition without a code, for the description of a successful status.
 func noCondition(text string) condition.Condition { return condition.Condition{Before: text} }
 
+// severity ranks commit states from Success, the lowest, to Error, the highest.
 func severity(s commitstatus.State) int {
 	return slices.Index([]commitstatus.State{commitstatus.Success, commitstatus.Pending, commitstatus.Failure, commitstatus.Error}, s)
 }
 
-func (f finding) success() string {
-	switch len(f.rows) {
+// successText returns the description of a successful roll-up status.
+func (res reviewResult) successText() string {
+	switch len(res.plans) {
 	case 0:
-		if f.touched.rules {
-			return "no cluster is touched; " + rules.File + " is valid" + f.touched.ruling()
+		if res.impact.rulesChanged {
+			return "no cluster is touched; " + rules.File + " is valid" + res.impact.summarizeRuleChanges()
 		}
 		return "no cluster is touched"
 	case 1:
-		r := f.sorted()[0]
-		return r.name + ": " + r.why.String()
+		plan := res.sortedPlans()[0]
+		return plan.name + ": " + plan.why.String()
 	}
-	highest := func(r row) diff.Risk { return slices.Max(append([]diff.Risk{r.risk}, r.risks...)) } // a security change is named first
-	riskiest := slices.MaxFunc(f.sorted(), func(a, b row) int { return cmp.Compare(highest(a), highest(b)) })
-	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(f.rows), riskiest.name, riskiest.why)
+	// Compare all of a plan's risks, so that a cluster with a security change is the one that is named.
+	highest := func(plan clusterPlan) diff.Risk { return slices.Max(append([]diff.Risk{plan.risk}, plan.risks...)) }
+	riskiest := slices.MaxFunc(res.sortedPlans(), func(a, b clusterPlan) int { return cmp.Compare(highest(a), highest(b)) })
+	return fmt.Sprintf("%d clusters are planned; the riskiest is %s: %s", len(res.plans), riskiest.name, riskiest.why)
 }
 
-// ruling says in a few words for whom the rules are others then.
-func (t touched) ruling() string {
+// summarizeRuleChanges returns a clause for the roll-up status that says how many clusters get different rules.
+func (impact pullImpact) summarizeRuleChanges() string {
 	clusters := 0
-	for _, c := range t.ruled {
+	for _, c := range impact.ruleChanges {
 		clusters += len(c.Clusters)
 	}
 	switch {
-	case len(t.ruled) == 0:
+	case len(impact.ruleChanges) == 0:
 		return ", and means the same as before"
 	case clusters == 0:
 		return ", and changes rules of all clusters together"
@@ -121,17 +126,17 @@ func (t touched) ruling() string {
 	return fmt.Sprintf(", and changes the rules of %d clusters", clusters)
 }
 
-// postLimit bounds the posting of one status.
-const postLimit = 10 * time.Second
+// postTimeout limits the time to post one commit status.
+const postTimeout = 10 * time.Second
 
-// post says it even while the service stops. What could not be said is the poster's to try again.
-func (s *Service) post(ctx context.Context, statuses ...commitstatus.Status) {
+// postStatuses posts commit statuses, even during shutdown. It only logs failures, because the poster retries them.
+func (s *Service) postStatuses(ctx context.Context, statuses ...commitstatus.Status) {
 	for _, status := range statuses {
-		if status.Context == rollUp && s.cfg.Shard != "" {
+		if status.Context == rollUpContext && s.cfg.Shard != "" {
 			status.Context += "@" + s.cfg.Shard
 		}
 		status.MergeCheck = true
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postLimit)
+		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 		if err := s.cfg.Poster.Post(limited, status); err != nil {
 			s.cfg.Log.Warn("status not posted yet", "context", status.Context, "commit", status.Commit, "error", err)
 		}

@@ -1,8 +1,8 @@
-// Package schedule answers one question: which cluster is reconciled now, and why?
+// Package schedule decides when each cluster is reconciled.
 //
-// Start with [Schedule.Triggers]: polls, drift checks, retries and webhooks in one stream. The service reads it, and
-// tells how each reconcile ended through [Schedule.Waits], [Schedule.At], [Schedule.Fails] and [Schedule.Settles]. What
-// falls due while the service is busy is merged, so the stream never lags behind.
+// Start with [Schedule.Triggers], which merges polls, drift checks, retries and webhooks into one stream. The service reads that
+// stream, and reports how each reconcile ended through [Schedule.RequeueSoon], [Schedule.At], [Schedule.RequeueAfterFailure] and
+// [Schedule.CancelRetry]. Equal triggers that become due while the service is busy are merged, so no backlog builds up.
 package schedule
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// Reason says where a trigger comes from.
+// Reason says what caused a trigger.
 type Reason string
 
 // Poll asks for a cheap check of the repository; the others ask for a reconcile.
@@ -31,24 +31,25 @@ const (
 	Webhook Reason = "webhook"
 )
 
-// Trigger asks for one cluster to be run, or for all of them if Cluster is empty. A check for drift of all
-// leaves out those that have a line of their own.
+// Trigger asks for one cluster to be reconciled, or all of them if Cluster is empty. A drift check of all clusters leaves out
+// those that have their own cron schedule.
 type Trigger struct {
 	Reason  Reason
 	Cluster string
 }
 
-// Config holds the pace. Zero fields mean the defaults.
+// Config holds the intervals. A zero field means the default, which is given after the semicolon.
 type Config struct {
 	Poll  time.Duration // between polls of the repository; 30 s
-	Drift string        // cron line of five fields, local time; every 10 minutes
-	// DriftJitter spreads the drift checks of many services over the start of a slot; 30 s, and at most a tenth of the slot.
+	Drift string        // cron expression of five fields, in local time; every 10 minutes
+	// DriftJitter is the longest random delay of a drift check, so that many services do not check at once; 30 s. It is limited
+	// to a tenth of the drift interval.
 	DriftJitter time.Duration
 
-	Soon       time.Duration // until a reconcile that waits is run again; 5 s
-	Rollout    time.Duration // the same during a rollout; Soon
-	FirstRetry time.Duration // after a first failure, doubled by each further one; 10 s
-	MaxRetry   time.Duration // where doubling ends; 10 min
+	Soon       time.Duration // delay before a waiting cluster is reconciled again; 5 s
+	Rollout    time.Duration // replaces Soon during a rollout; Soon
+	FirstRetry time.Duration // delay after a first failure, doubled by each further one; 10 s
+	MaxRetry   time.Duration // upper limit of that delay; 10 min
 
 	// Rand returns a number in [0,1) for jitter; math/rand if nil.
 	Rand func() float64
@@ -68,7 +69,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// maxDue bounds what webhooks can pile up; beyond it one run of all clusters replaces them.
+// maxDue bounds the triggers that webhooks can pile up. Beyond it, one trigger for all clusters replaces the webhook triggers.
 const maxDue = 1000
 
 // Schedule is one stream of triggers. All methods may be called from any goroutine.
@@ -77,47 +78,48 @@ type Schedule struct {
 
 	mu       sync.Mutex
 	due      map[Trigger]time.Time
-	drift    map[string]line // by cluster, of those that have one of their own; empty for all others
-	failures map[string]int  // in a row
-	changed  chan struct{}   // holds one value if the earliest trigger may have changed
+	drift    map[string]driftSchedule // by cluster; the key "" has the schedule of all clusters without their own
+	failures map[string]int           // consecutive failures, by cluster
+	changed  chan struct{}            // holds one value if the earliest trigger may have changed
 }
 
-// line is when drift is checked.
-type line struct {
+// driftSchedule is a cron expression for drift checks, as written and parsed.
+type driftSchedule struct {
 	text  string
 	times cron.Schedule
 }
 
-// New refuses a cron line it cannot read.
+// New returns a Schedule. It returns an error if [Config.Drift] is not a valid cron expression.
 func New(cfg Config) (*Schedule, error) {
 	cfg = cfg.withDefaults()
-	drift, err := parse(cfg.Drift, cfg.Drift)
+	drift, err := parseDriftSchedule(cfg.Drift, cfg.Drift)
 	return &Schedule{
-		cfg: cfg, due: map[Trigger]time.Time{}, drift: map[string]line{"": drift}, failures: map[string]int{}, changed: make(chan struct{}, 1),
+		cfg: cfg, due: map[Trigger]time.Time{}, drift: map[string]driftSchedule{"": drift}, failures: map[string]int{}, changed: make(chan struct{}, 1),
 	}, err
 }
 
-func parse(text, zoned string) (line, error) {
+// parseDriftSchedule parses the cron expression zoned, which is text with an optional time zone in front. Errors quote text.
+func parseDriftSchedule(text, zoned string) (driftSchedule, error) {
 	times, err := cron.ParseStandard(zoned)
 	if err != nil {
-		return line{}, fmt.Errorf("drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
+		return driftSchedule{}, fmt.Errorf("drift schedule %q: %w; write a cron expression such as \"*/10 * * * *\", or \"@every 10m\"", text, err)
 	}
-	if times.Next(time.Now()).IsZero() { // which would always be due
-		return line{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
+	if times.Next(time.Now()).IsZero() { // a zero time would always be due
+		return driftSchedule{}, fmt.Errorf("drift schedule %q names a day that never comes", text)
 	}
-	return line{text, times}, nil
+	return driftSchedule{text, times}, nil
 }
 
-// Triggers yields until ctx ends. The first trigger is a poll, at once. It is meant to be ranged
-// over by one goroutine.
+// Triggers yields each trigger when it is due, until ctx ends. The first trigger is an immediate poll. Only one goroutine may
+// range over the sequence.
 func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	return func(yield func(Trigger) bool) {
 		s.mu.Lock()
 		s.due[Trigger{Reason: Poll}] = time.Now()
-		s.checks("")
+		s.scheduleDriftCheck("")
 		s.mu.Unlock()
 		for ctx.Err() == nil {
-			trigger, wait := s.pop(time.Now())
+			trigger, wait := s.popDue(time.Now())
 			if wait <= 0 {
 				if !yield(trigger) {
 					return
@@ -133,26 +135,28 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	}
 }
 
-// Waits asks for the cluster soon, because its last reconcile waits for something; it returns how
-// soon. Waiting is progress, so it ends a row of failures. For unchanged, see [Backoff].
+// Waits schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting counts as
+// progress, so it resets the count of failures. For unchanged, see [Backoff].
 func (s *Schedule) Waits(cluster string, unchanged int) time.Duration {
-	return s.waitFor(cluster, Backoff(s.cfg.Soon, unchanged))
+	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Soon, unchanged))
 }
 
-// Rolls is [Schedule.Waits] for a cluster whose instances are being replaced.
+// Rolls is like [Schedule.RequeueSoon], but uses [Config.Rollout]. It is for a cluster whose instances are being replaced.
 func (s *Schedule) Rolls(cluster string, unchanged int) time.Duration {
-	return s.waitFor(cluster, Backoff(s.cfg.Rollout, unchanged))
+	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Rollout, unchanged))
 }
 
 // maxUnreachableDoublings stretches the default of [Config.Soon] to a little over five minutes.
 const maxUnreachableDoublings = 6
 
-// Unreachable is [Schedule.Waits] for a cluster that has not answered so many times before. The delay doubles each time.
+// Unreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
+// attempts that got no answer either; the delay doubles with each.
 func (s *Schedule) Unreachable(cluster string, before int) time.Duration {
-	return s.waitFor(cluster, max(s.cfg.Soon, min(s.cfg.Soon<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
+	return s.requeueWithoutFailure(cluster, max(s.cfg.Soon, min(s.cfg.Soon<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
 }
 
-// DriftInterval is the time from now until the next check of all clusters, or from that to the one after if that is shorter.
+// DriftInterval returns about the time until the next drift check of all clusters, or the time between that check and the one
+// after it if that is shorter.
 func (s *Schedule) DriftInterval() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,25 +165,27 @@ func (s *Schedule) DriftInterval() time.Duration {
 	return min(times.Next(next).Sub(next), time.Until(next)+time.Second)
 }
 
-func (s *Schedule) waitFor(cluster string, delay time.Duration) time.Duration {
+// requeueWithoutFailure resets the cluster's count of failures and schedules a retry. It returns the delay including jitter.
+func (s *Schedule) requeueWithoutFailure(cluster string, delay time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
 	return s.retryIn(cluster, delay)
 }
 
-// RolloutInterval is what the commands use for [Config.Rollout] by default. kops rolling-update waits as long between two
-// successful validations, and 30 s after one that failed.
+// RolloutInterval is the commands' default for [Config.Rollout]. kops rolling-update waits equally long between two successful
+// validations, and 30 s after a failed one.
 const RolloutInterval = 10 * time.Second
 
-// Backoff is the time until a cluster that waits is reconciled again, after so many reconciles in a row that found nothing
-// new. It grows by one interval after every four, to at most three intervals and 30 s. An instance takes minutes to boot.
+// Backoff returns the delay before a waiting cluster is reconciled again. unchanged is the number of consecutive reconciles that
+// found nothing new. The delay grows by one interval for every four of them, because an instance takes minutes to boot. It is at
+// most three intervals and at most 30 s, but never less than one interval.
 func Backoff(interval time.Duration, unchanged int) time.Duration {
 	return max(interval, min(interval*time.Duration(min(1+unchanged/4, 3)), 30*time.Second))
 }
 
-// Fails asks for the cluster again after a delay that doubles with each failure in a row, and
-// returns the delay.
+// Fails schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each consecutive
+// failure.
 func (s *Schedule) Fails(cluster string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -191,9 +197,8 @@ func (s *Schedule) Fails(cluster string) time.Duration {
 	return s.retryIn(cluster, min(delay, s.cfg.MaxRetry))
 }
 
-// ChecksDrift gives a cluster a cron line of its own for checks for drift, in UTC if the line names no time zone.
-// An empty one takes it away again: the cluster is checked with all others. Telling it what it knows
-// changes nothing.
+// ChecksDrift gives a cluster its own cron schedule for drift checks, in UTC unless text names a time zone. If text is empty or
+// invalid, the cluster is checked together with all others again. Setting the same text again changes nothing.
 func (s *Schedule) ChecksDrift(cluster, text string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,25 +214,25 @@ func (s *Schedule) ChecksDrift(cluster, text string) error {
 	if !strings.Contains(text, "TZ=") {
 		zoned = "CRON_TZ=UTC " + text
 	}
-	own, err := parse(text, zoned)
+	own, err := parseDriftSchedule(text, zoned)
 	if err != nil {
 		return err
 	}
 	s.drift[cluster] = own
-	s.checks(cluster)
+	s.scheduleDriftCheck(cluster)
 	return nil
 }
 
-// At asks for the cluster at a moment, or at once if that is past, in place of any other retry:
-// nothing that a reconcile could do comes before.
+// At schedules a retry of the cluster at the given time, or immediately if that has already come. It replaces any other retry and
+// resets the count of failures. Use it when an earlier reconcile could achieve nothing.
 func (s *Schedule) At(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
-	s.at(Trigger{Retry, cluster}, moment)
+	s.setDue(Trigger{Retry, cluster}, moment)
 }
 
-// NoLaterThan brings the cluster's next reconcile forward to a moment, but not to less than [Config.Soon] from now.
+// NoLaterThan moves the cluster's next retry forward to the given time, but no closer than [Config.Soon] from now.
 func (s *Schedule) NoLaterThan(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -235,11 +240,11 @@ func (s *Schedule) NoLaterThan(cluster string, moment time.Time) {
 		moment = soonest
 	}
 	if due, set := s.due[Trigger{Retry, cluster}]; !set || moment.Before(due) {
-		s.at(Trigger{Retry, cluster}, moment)
+		s.setDue(Trigger{Retry, cluster}, moment)
 	}
 }
 
-// Due is when the cluster is checked for drift next.
+// Due returns the time of the cluster's next drift check.
 func (s *Schedule) Due(cluster string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -249,7 +254,8 @@ func (s *Schedule) Due(cluster string) time.Time {
 	return s.due[Trigger{Drift, cluster}]
 }
 
-// Settles forgets about the cluster: its last reconcile left nothing to do, or it is gone.
+// Settles cancels the cluster's retry and resets its count of failures. Call it when a reconcile left nothing to do, or when the
+// cluster is gone.
 func (s *Schedule) Settles(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -257,7 +263,7 @@ func (s *Schedule) Settles(cluster string) {
 	delete(s.due, Trigger{Retry, cluster})
 }
 
-// Wake asks for the cluster, or all of them if it is empty, right now.
+// Wake makes a [Webhook] trigger due immediately, for one cluster or for all if cluster is empty.
 func (s *Schedule) Wake(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -265,40 +271,44 @@ func (s *Schedule) Wake(cluster string) {
 		maps.DeleteFunc(s.due, func(t Trigger, _ time.Time) bool { return t.Reason == Webhook })
 		cluster = ""
 	}
-	s.at(Trigger{Webhook, cluster}, time.Time{})
+	s.setDue(Trigger{Webhook, cluster}, time.Time{})
 }
 
-// retryIn adds up to a tenth, so that clusters that failed together do not return together.
+// retryIn schedules a retry and returns its delay. It adds up to 10% of jitter, so that clusters that failed together are not
+// retried together. The caller must hold s.mu.
 func (s *Schedule) retryIn(cluster string, delay time.Duration) time.Duration {
-	delay += s.jitter(delay / 10)
-	s.at(Trigger{Retry, cluster}, time.Now().Add(delay))
+	delay += s.randomJitter(delay / 10)
+	s.setDue(Trigger{Retry, cluster}, time.Now().Add(delay))
 	return delay
 }
 
-func (s *Schedule) at(t Trigger, moment time.Time) {
+// setDue sets when a trigger is due, and wakes [Schedule.Triggers]. The caller must hold s.mu.
+func (s *Schedule) setDue(t Trigger, moment time.Time) {
 	s.due[t] = moment
 	select {
 	case s.changed <- struct{}{}:
-	default: // the consumer has one to read already
+	default: // a wake-up is already pending
 	}
 }
 
-// checks sets the next check for drift, which never lands in the slot that was just served, since jitter only ever adds.
-func (s *Schedule) checks(cluster string) {
+// scheduleDriftCheck sets the time of the next drift check. Jitter only adds time, so the same cron time cannot fire twice. The
+// caller must hold s.mu.
+func (s *Schedule) scheduleDriftCheck(cluster string) {
 	times := s.drift[cluster].times
 	next := times.Next(time.Now())
-	s.at(Trigger{Drift, cluster}, next.Add(s.jitter(min(s.cfg.DriftJitter, times.Next(next).Sub(next)/10))))
+	s.setDue(Trigger{Drift, cluster}, next.Add(s.randomJitter(min(s.cfg.DriftJitter, times.Next(next).Sub(next)/10))))
 }
 
-// pop takes the trigger that is due, or says how long there is none.
-func (s *Schedule) pop(now time.Time) (next Trigger, wait time.Duration) {
+// popDue removes and returns the most urgent trigger that is due, and schedules the next poll or drift check if it is one. If no
+// trigger is due, wait is positive and is the time until the next one.
+func (s *Schedule) popDue(now time.Time) (next Trigger, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next = slices.MinFunc(slices.Collect(maps.Keys(s.due)), func(a, b Trigger) int {
 		if s.due[a].After(now) || s.due[b].After(now) {
 			return s.due[a].Compare(s.due[b])
 		}
-		return cmp.Or(cmp.Compare(a.urgency(), b.urgency()), s.due[a].Compare(s.due[b]), cmp.Compare(a.Cluster, b.Cluster))
+		return cmp.Or(cmp.Compare(a.urgencyRank(), b.urgencyRank()), s.due[a].Compare(s.due[b]), cmp.Compare(a.Cluster, b.Cluster))
 	})
 	if wait = s.due[next].Sub(now); wait > 0 {
 		return next, wait
@@ -306,22 +316,23 @@ func (s *Schedule) pop(now time.Time) (next Trigger, wait time.Duration) {
 	delete(s.due, next)
 	switch next.Reason {
 	case Poll:
-		s.due[next] = now.Add(s.cfg.Poll + s.jitter(s.cfg.Poll/10))
+		s.due[next] = now.Add(s.cfg.Poll + s.randomJitter(s.cfg.Poll/10))
 	case Drift:
-		s.checks(next.Cluster)
-	case Retry, Webhook: // come once
+		s.scheduleDriftCheck(next.Cluster)
+	case Retry, Webhook: // these do not repeat
 	}
 	return next, 0
 }
 
-// urgency orders what is due at the same time, the most urgent first: after a webhook a user is waiting.
-func (t Trigger) urgency() int {
+// urgencyRank orders triggers that are both due; the lowest rank goes first. Webhooks come first, because a user is waiting.
+func (t Trigger) urgencyRank() int {
 	if t == (Trigger{Reason: Drift}) {
-		return 4 // a check of all comes after everything else
+		return 4 // a check of all clusters comes after everything else
 	}
 	return slices.Index([]Reason{Webhook, Retry, Drift, Poll}, t.Reason)
 }
 
-func (s *Schedule) jitter(upTo time.Duration) time.Duration {
+// randomJitter returns a random duration between zero and upTo.
+func (s *Schedule) randomJitter(upTo time.Duration) time.Duration {
 	return time.Duration(s.cfg.Rand() * float64(upTo))
 }

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// largeDocument is the size in bytes from which encoding a document for each change costs too much.
+	// largeDocument is the size in bytes from which it is too expensive to encode a document for every change.
 	largeDocument = 64 << 10
-	// saveDelay is how long the changes of such a document are collected.
+	// saveDelay is how long the changes to a large document are collected before it is encoded.
 	saveDelay = 500 * time.Millisecond
 )
 
@@ -19,9 +19,11 @@ type unsavedValue struct {
 	get  func() any
 }
 
-// SaveBatched is [Document.Save] for a document that grows with the fleet. The caller holds lock, which guards what get returns.
-// A large document is encoded once for many changes: a moment later, or by [Session.Flush], which must not be called under
-// that lock. Errors are then logged.
+// SaveBatched is like [Document.Save], for a document that grows with the number of clusters. The caller must hold lock, which
+// guards the value that get returns.
+//
+// A small document is saved immediately. A large one is encoded once for many changes, after a short delay or by [Session.Flush],
+// and errors are only logged. Flush must therefore not be called while holding lock.
 func (d *Document) SaveBatched(lock sync.Locker, get func() any) error {
 	d.mu.Lock()
 	small := len(d.data) < largeDocument
@@ -39,13 +41,15 @@ func (d *Document) SaveBatched(lock sync.Locker, get func() any) error {
 	return nil
 }
 
-// saveBatch returns once all changes before the call are encoded, also those that another call has taken.
+// saveBatch saves the documents that SaveBatched has deferred. It returns once all earlier changes are encoded, including those
+// that a concurrent call is working on.
 func (s *Session) saveBatch() {
-	s.encoding.Lock()
-	defer s.encoding.Unlock()
+	s.encodeMu.Lock()
+	defer s.encodeMu.Unlock()
 	s.mu.Lock()
 	unsaved := maps.Clone(s.unsaved)
-	if clear(s.unsaved); s.saveTimer != nil {
+	clear(s.unsaved)
+	if s.saveTimer != nil {
 		s.saveTimer.Stop()
 	}
 	s.mu.Unlock()

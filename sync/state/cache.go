@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// cached is a document in the cache directory.
-type cached struct {
-	// ETag is of the version in S3 that Data is based on.
+// cachedDocument is the format of a document in the cache directory.
+type cachedDocument struct {
+	// ETag identifies the version in S3 that Data is based on.
 	ETag string `json:"etag,omitempty"`
-	// SHA256 is of Data, so that damage is detected even if it leaves valid JSON.
+	// SHA256 is the checksum of Data. It detects damage even if the file is still valid JSON.
 	SHA256 string          `json:"sha256"`
 	Data   json.RawMessage `json:"data,omitempty"`
 }
@@ -27,9 +27,9 @@ func (d *Document) cacheFile() string {
 	return filepath.Join(d.session.cfg.CacheDir, filepath.FromSlash(d.name))
 }
 
-// readCache leaves the document empty if its copy is missing or damaged.
+// readCache loads the document from the cache directory. It leaves the document empty if the file is missing or damaged.
 func (d *Document) readCache() {
-	var c cached
+	var c cachedDocument
 	data, err := os.ReadFile(d.cacheFile())
 	if err == nil {
 		err = json.Unmarshal(data, &c)
@@ -47,7 +47,7 @@ func (d *Document) readCache() {
 }
 
 func (d *Document) writeCache() error {
-	data, err := json.Marshal(cached{ETag: d.etag, SHA256: checksum(d.data), Data: d.data})
+	data, err := json.Marshal(cachedDocument{ETag: d.etag, SHA256: checksum(d.data), Data: d.data})
 	if err != nil {
 		return err
 	}

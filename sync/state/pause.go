@@ -14,9 +14,9 @@ import (
 
 const (
 	pauseFile = "pause.json"
-	// maxEvents bounds the events of a cluster that no service audits; the newest are kept.
+	// maxEvents bounds the unaudited events of a cluster, in case no service audits them. The newest are kept.
 	maxEvents = 200
-	// maxReason is in characters, as for the sentences of the audit log.
+	// maxReason is the maximum length of a reason in characters. The audit log has the same limit.
 	maxReason = 300
 )
 
@@ -29,7 +29,7 @@ type Pause struct {
 	Since time.Time `json:"since"`
 }
 
-// String is the reason and who gave it, in one printable line.
+// String returns the reason and the user who gave it, as one printable line.
 func (p Pause) String() string { return printable.Line(fmt.Sprintf("%s (by %s)", p.Reason, p.By)) }
 
 // A Request asks to pause or resume a cluster.
@@ -60,7 +60,8 @@ type PauseState struct {
 	Unaudited []Event `json:"unaudited,omitempty"`
 }
 
-// Pause reads the cluster's pause from S3; nil if it is not paused. After an error no disruption may start.
+// Pause reads the cluster's pause from S3. It returns nil if the cluster is not paused. After an error, the caller must not start
+// a disruption.
 func (s *Store) Pause(ctx context.Context) (*Pause, error) {
 	doc, err := s.PauseState(ctx)
 	return doc.Pause, err
@@ -89,39 +90,42 @@ func ListPauses(ctx context.Context, notes kopsstore.Notes) (map[string]string, 
 func (s *Store) SetPause(ctx context.Context, r Request) (previous *Pause, err error) {
 	event := newEvent("pause", r)
 	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
-		if doc.contains(event) {
+		if doc.hasEvent(event) {
 			return nil
 		}
 		previous = doc.Pause
 		next := Pause{Reason: event.Reason, By: event.By, Since: event.Time}
-		if previous == nil || *previous != (Pause{Reason: next.Reason, By: next.By, Since: previous.Since}) {
+		isRepeat := previous != nil && *previous == Pause{Reason: next.Reason, By: next.By, Since: previous.Since}
+		if !isRepeat {
 			doc.Pause = &next
-			doc.add(event)
+			doc.appendEvent(event)
 		}
 		return nil
 	})
 	return previous, err
 }
 
-// Resume ends the cluster's pause and returns it; nil if there was none.
+// Resume ends the cluster's pause and returns it. It returns nil if the cluster was not paused.
 func (s *Store) Resume(ctx context.Context, r Request) (ended *Pause, err error) {
 	event := newEvent("resume", r)
 	err = Update(ctx, s, pauseFile, func(doc *PauseState) error {
-		if doc.contains(event) {
+		if doc.hasEvent(event) {
 			return nil
 		}
-		if ended, doc.Pause = doc.Pause, nil; ended != nil {
-			doc.add(event)
+		ended = doc.Pause
+		doc.Pause = nil
+		if ended != nil {
+			doc.appendEvent(event)
 		}
 		return nil
 	})
 	return ended, err
 }
 
-// MarkAudited removes events that the audit log has taken over.
+// MarkAudited removes events that have been written to the audit log.
 func (s *Store) MarkAudited(ctx context.Context, events []Event) error {
 	return Update(ctx, s, pauseFile, func(doc *PauseState) error {
-		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, PauseState{Unaudited: events}.contains)
+		doc.Unaudited = slices.DeleteFunc(doc.Unaudited, PauseState{Unaudited: events}.hasEvent)
 		return nil
 	})
 }
@@ -131,11 +135,14 @@ func newEvent(action string, r Request) Event {
 	return Event{ID: rand.Text(), Action: action, Time: time.Now().UTC().Truncate(time.Millisecond), Request: r}
 }
 
-func (doc PauseState) contains(event Event) bool {
+// hasEvent reports whether the document has an event with the same ID. That happens when a write is retried after its response
+// was lost.
+func (doc PauseState) hasEvent(event Event) bool {
 	return slices.ContainsFunc(doc.Unaudited, func(e Event) bool { return e.ID == event.ID })
 }
 
-func (doc *PauseState) add(event Event) {
+// appendEvent adds an unaudited event, and drops the oldest ones beyond maxEvents.
+func (doc *PauseState) appendEvent(event Event) {
 	doc.Unaudited = append(doc.Unaudited, event)
 	doc.Unaudited = doc.Unaudited[max(0, len(doc.Unaudited)-maxEvents):]
 }

@@ -21,14 +21,14 @@ const (
 	requestTimeout = 5 * time.Second
 	// retryInterval is the time until a failed upload is tried again.
 	retryInterval = time.Second
-	// maxDocument, in bytes, leaves room for the term.
+	// maxDocument is the maximum size of a document in bytes. It leaves room for the term that is stored with it.
 	maxDocument = kopsstore.MaxObject - 1024
 )
 
-// ErrDeposed says that a later leader has opened the document.
+// ErrDeposed is returned when a later leader has opened the document.
 var ErrDeposed = errors.New("another leader has taken over the state")
 
-// SessionConfig says where a [Session] keeps its documents.
+// SessionConfig configures where a [Session] keeps its documents.
 type SessionConfig struct {
 	// CacheDir holds a copy of each document. It may be deleted or damaged at any time.
 	CacheDir string
@@ -54,9 +54,10 @@ type Session struct {
 	wake       chan struct{}
 	stop, done chan struct{}
 
-	// encoding is taken before the locks of [Document.SaveBatched].
-	encoding  sync.Mutex
-	uploading sync.Mutex
+	// encodeMu serializes saveBatch. It is locked before the locks that are given to [Document.SaveBatched].
+	encodeMu sync.Mutex
+	// uploadMu serializes Open and the uploads.
+	uploadMu sync.Mutex
 
 	mu        sync.Mutex
 	documents map[string]*Document
@@ -65,13 +66,13 @@ type Session struct {
 	err       error
 }
 
-// NewSession makes no request. The caller must call [Session.Close].
+// NewSession returns a Session and starts its background uploads. It makes no request. The caller must call [Session.Close].
 func NewSession(ctx context.Context, cfg SessionConfig) *Session {
 	s := &Session{
 		cfg: cfg, ctx: context.WithoutCancel(ctx), documents: map[string]*Document{}, unsaved: map[*Document]unsavedValue{},
 		wake: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{}),
 	}
-	go s.run() //nolint:contextcheck // uploads outlive the context of the caller
+	go s.uploadLoop() //nolint:contextcheck // uploads outlive the context of the caller
 	return s
 }
 
@@ -82,22 +83,22 @@ type Document struct {
 
 	mu   sync.Mutex
 	data json.RawMessage
-	// etag is of the version in S3 that data is based on, and dirty says that S3 does not have data yet.
+	// etag identifies the version in S3 that data is based on. dirty is set while data has not been uploaded.
 	etag  string
 	dirty bool
 }
 
-// stored is a document in S3.
-type stored struct {
+// storedDocument is the format of a document in S3.
+type storedDocument struct {
 	Term string          `json:"term"`
 	Data json.RawMessage `json:"data,omitempty"`
 }
 
-// Open returns the document name, such as "statuses.json". The first call costs two requests. The cached copy is used
-// only if it is based on the version that S3 has: then it holds changes that could not be uploaded.
+// Open returns the named document, such as "statuses.json". The first call for a name makes two requests. The cached copy is used
+// only if it is based on the version in S3, in which case it may have changes that could not be uploaded.
 func (s *Session) Open(name string) (*Document, error) {
-	s.uploading.Lock()
-	defer s.uploading.Unlock()
+	s.uploadMu.Lock()
+	defer s.uploadMu.Unlock()
 	s.mu.Lock()
 	d := s.documents[name]
 	s.mu.Unlock()
@@ -107,7 +108,7 @@ func (s *Session) Open(name string) (*Document, error) {
 	d = &Document{session: s, name: name}
 	d.readCache()
 	if s.cfg.Store != nil {
-		if err := d.claim(); err != nil {
+		if err := d.loadAndStamp(); err != nil {
 			return nil, fmt.Errorf("open the service's state: %w", err)
 		}
 	}
@@ -121,21 +122,22 @@ func (s *Session) Open(name string) (*Document, error) {
 // background.
 func (s *Session) Flush() error {
 	s.saveBatch()
-	return s.upload()
+	return s.uploadAll()
 }
 
-func (s *Session) upload() error {
+// uploadAll uploads the changed documents. It stops at the first error, and remembers the result for [Session.Err].
+func (s *Session) uploadAll() error {
 	if s.cfg.Store == nil {
 		return s.cfg.Unavailable
 	}
-	s.uploading.Lock()
-	defer s.uploading.Unlock()
+	s.uploadMu.Lock()
+	defer s.uploadMu.Unlock()
 	s.mu.Lock()
 	documents := slices.Collect(maps.Values(s.documents))
 	s.mu.Unlock()
 	var err error
 	for _, d := range documents {
-		if err = d.upload(); err != nil {
+		if err = d.uploadIfDirty(); err != nil {
 			err = fmt.Errorf("save the service's state: %w", err)
 			break
 		}
@@ -146,14 +148,14 @@ func (s *Session) upload() error {
 	return err
 }
 
-// Err is the error of the last upload.
+// Err returns the error of the last upload, or nil if it succeeded.
 func (s *Session) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.err
 }
 
-// Close uploads what is left. Later changes reach only the cache.
+// Close stops the background uploads, and uploads the remaining changes. Later changes are written only to the cache.
 func (s *Session) Close() {
 	close(s.stop)
 	<-s.done
@@ -162,7 +164,9 @@ func (s *Session) Close() {
 	}
 }
 
-func (s *Session) run() {
+// uploadLoop uploads documents when they change, until the session is closed. After a failure it waits for retryInterval, even if
+// there are further changes.
+func (s *Session) uploadLoop() {
 	defer close(s.done)
 	wake := s.wake
 	retry := (<-chan time.Time)(nil)
@@ -175,19 +179,20 @@ func (s *Session) run() {
 		}
 		wake = s.wake
 		retry = nil
-		if s.upload() != nil {
+		if s.uploadAll() != nil {
 			wake = nil
 			retry = time.After(retryInterval)
 		}
 	}
 }
 
-// requestContext ends with the lease at the latest.
+// requestContext returns the context for one upload or download. It ends after requestTimeout, or when the leader's lease
+// expires.
 func (s *Session) requestContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(s.ctx, min(requestTimeout, time.Until(s.cfg.Deadline())))
 }
 
-// Load decodes the document into value, which stays as it is if the document is empty. It makes no request.
+// Load decodes the document into value. It leaves value unchanged if the document is empty. It makes no request.
 func (d *Document) Load(value any) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -200,8 +205,8 @@ func (d *Document) Load(value any) error {
 	return nil
 }
 
-// Save replaces the document. It writes the cache and does not wait for S3; see [Document.Flush]. It fails if the
-// cache cannot be written and there is no store.
+// Save replaces the document. It writes the cache and does not wait for S3; see [Document.Flush]. It fails if value cannot be
+// encoded or is too large, or if the cache cannot be written and there is no store.
 func (d *Document) Save(value any) error {
 	data, err := json.Marshal(value)
 	if err != nil {
@@ -229,35 +234,40 @@ func (d *Document) Save(value any) error {
 	return nil
 }
 
-// Flush is [Session.Flush]: it waits for the other documents of the session, too.
+// Flush calls [Session.Flush], so it also waits for the other documents of the session.
 func (d *Document) Flush() error { return d.session.Flush() }
 
-// claim reads the document from S3 and stamps it with the term. The previous leader's last upload may land in between.
-func (d *Document) claim() (err error) {
+// loadAndStamp reads the document from S3, and writes it back with this term. It retries after a conflict, because the previous
+// leader's last upload may arrive between the read and the write.
+func (d *Document) loadAndStamp() (err error) {
 	cfg := d.session.cfg
-	local := cached{ETag: d.etag, Data: d.data}
+	local := cachedDocument{ETag: d.etag, Data: d.data}
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
 	for range maxAttempts {
-		var remote stored
+		var remote storedDocument
 		var etag string
-		if remote, etag, err = read[stored](ctx, cfg.Store, d.name); err != nil {
+		if remote, etag, err = readDocument[storedDocument](ctx, cfg.Store, d.name); err != nil {
 			return err
 		}
-		if d.data = remote.Data; local.Data != nil && (etag == local.ETag || etag == "" && cfg.Seed) {
+		d.data = remote.Data
+		cacheIsCurrent := etag == local.ETag
+		seedsStore := etag == "" && cfg.Seed
+		if local.Data != nil && (cacheIsCurrent || seedsStore) {
 			d.data = local.Data
 		}
-		if d.etag, err = d.put(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {
+		if d.etag, err = d.putWithTerm(ctx, d.data, etag); !errors.Is(err, fs.ErrExist) {
 			break
 		}
 	}
 	if err == nil {
-		_ = d.writeCache() // S3 has it
+		_ = d.writeCache() // the document is safe in S3
 	}
 	return err
 }
 
-func (d *Document) upload() error {
+// uploadIfDirty writes the document to S3 if it has changed. A change that is saved during the upload leaves it dirty.
+func (d *Document) uploadIfDirty() error {
 	d.mu.Lock()
 	data := d.data
 	etag := d.etag
@@ -268,7 +278,7 @@ func (d *Document) upload() error {
 	}
 	ctx, cancel := d.session.requestContext()
 	defer cancel()
-	next, err := d.put(ctx, data, etag)
+	next, err := d.putWithTerm(ctx, data, etag)
 	if errors.Is(err, fs.ErrExist) {
 		next, err = d.resolveConflict(ctx, data)
 	}
@@ -277,30 +287,33 @@ func (d *Document) upload() error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.etag, d.dirty = next, !bytes.Equal(data, d.data)
-	_ = d.writeCache() // S3 has it
+	d.etag = next
+	d.dirty = !bytes.Equal(data, d.data)
+	_ = d.writeCache() // the document is safe in S3
 	return nil
 }
 
-// resolveConflict writes again if the conflict was with our own upload, whose response was lost, or with a deletion.
+// resolveConflict handles a failed conditional write, and returns the new ETag. It writes again if the document was deleted, or
+// was last written by this term in an upload whose response was lost. Otherwise it returns [ErrDeposed].
 func (d *Document) resolveConflict(ctx context.Context, data json.RawMessage) (string, error) {
-	remote, etag, err := read[stored](ctx, d.session.cfg.Store, d.name)
+	remote, etag, err := readDocument[storedDocument](ctx, d.session.cfg.Store, d.name)
 	if err != nil {
 		return "", err
 	}
 	if etag != "" && remote.Term != d.session.cfg.Term {
 		return "", ErrDeposed
 	}
-	return d.put(ctx, data, etag)
+	return d.putWithTerm(ctx, data, etag)
 }
 
-func (d *Document) put(ctx context.Context, data json.RawMessage, etag string) (string, error) {
+// putWithTerm writes data together with the term, on condition that the object still has the ETag. It returns the new ETag.
+func (d *Document) putWithTerm(ctx context.Context, data json.RawMessage, etag string) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", fmt.Errorf("%s was not written before the leader's lease or the request ran out: %w", d.name, err)
 	}
-	body, err := json.Marshal(stored{Term: d.session.cfg.Term, Data: data})
+	body, err := json.Marshal(storedDocument{Term: d.session.cfg.Term, Data: data})
 	if err != nil {
 		return "", err
 	}
-	return d.session.cfg.Store.write(ctx, d.name, body, etag)
+	return d.session.cfg.Store.writeIfMatch(ctx, d.name, body, etag)
 }

@@ -1,7 +1,7 @@
-// Package state answers: what must Quorate remember that neither Git nor AWS records?
+// Package state stores what Quorate must remember and neither Git nor AWS records.
 //
-// State is a few JSON documents in S3, in the folder .quorate beside the clusters of a kops state store. Every write is
-// conditional on the ETag that was read.
+// State is a few JSON documents in S3, in the folder .quorate next to the clusters of a kops state store. Except for [Put], every
+// write is conditional on the ETag that was read.
 //
 //	.quorate/CLUSTER/NAME.json       shared by all processes: [Get], [Update], [Store.Pause]
 //	.quorate/services/ID/state/…     written only by the leader of a service: [Session]
@@ -21,32 +21,35 @@ import (
 )
 
 const (
-	// maxAttempts bounds the writes of one Update while other writers win the race.
+	// maxAttempts is how often a conditional write is tried while other writers keep winning the race.
 	maxAttempts = 8
-	// retryJitter times the number of the attempt is the longest delay before the next one.
+	// retryJitter, multiplied by the number of the attempt, is the longest random delay before the next attempt.
 	retryJitter = 25 * time.Millisecond
 )
 
-// A Store is a folder of JSON documents. It caches nothing and is safe for concurrent use. It can write only if the
-// clients behind its notes can.
+// A Store is a folder of JSON documents in S3. It caches nothing and is safe for concurrent use. It can write only if its AWS
+// clients are not read-only.
 type Store struct {
 	notes  kopsstore.Notes
 	prefix string
 }
 
-// New makes no request. The prefix ends in "/"; for a cluster it is the cluster's name followed by "/".
+// New returns the Store for a folder, without making a request. prefix must end in "/". For a cluster it is the cluster's name
+// followed by "/".
 func New(notes kopsstore.Notes, prefix string) *Store { return &Store{notes: notes, prefix: prefix} }
 
-// Get decodes the document name, such as "settings.json", in one request. found is false if there is none. A document
-// that cannot be read or decoded is an error, never a zero value.
+// Get reads and decodes the named document, such as "settings.json", in one request. found is false if it does not exist. A
+// document that cannot be read or decoded is an error, never a zero value.
 func Get[T any](ctx context.Context, s *Store, name string) (value T, found bool, err error) {
-	value, etag, err := read[T](ctx, s, name)
+	value, etag, err := readDocument[T](ctx, s, name)
 	return value, etag != "", err
 }
 
-// Update reads a document, applies change, and writes the result unless another writer came first; then it starts
-// over, a bounded number of times. change gets the zero value if there is no document. It must be idempotent: a write
-// whose response was lost is retried on top of itself. Nothing is written if change fails or leaves the value as it was.
+// Update reads a document, applies change, and writes the result. If another writer came first, it starts over, a bounded number
+// of times. Nothing is written if change fails or leaves the value as it was.
+//
+// change gets the zero value if there is no document. It must be idempotent, because it is applied again to its own result if the
+// response to a write was lost.
 func Update[T any](ctx context.Context, s *Store, name string, change func(*T) error) error {
 	for attempt := 1; ; attempt++ {
 		conflict, err := updateOnce(ctx, s, name, change)
@@ -64,7 +67,8 @@ func Update[T any](ctx context.Context, s *Store, name string, change func(*T) e
 	}
 }
 
-// Put replaces a document that has one writer, and on which no decision depends. It takes one request.
+// Put replaces a document unconditionally, in one request. Use it only for a document that has a single writer and that no
+// decision depends on.
 func Put(ctx context.Context, s *Store, name string, value any) error {
 	data, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
@@ -74,8 +78,9 @@ func Put(ctx context.Context, s *Store, name string, value any) error {
 	return err
 }
 
+// updateOnce is one attempt of [Update]. conflict is true if another writer came first.
 func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*T) error) (conflict bool, err error) {
-	value, etag, err := read[T](ctx, s, name)
+	value, etag, err := readDocument[T](ctx, s, name)
 	if err != nil {
 		return false, err
 	}
@@ -90,12 +95,12 @@ func updateOnce[T any](ctx context.Context, s *Store, name string, change func(*
 	if err != nil || bytes.Equal(before, after) {
 		return false, err
 	}
-	_, err = s.write(ctx, name, after, etag)
+	_, err = s.writeIfMatch(ctx, name, after, etag)
 	return errors.Is(err, fs.ErrExist), err
 }
 
-// read returns an empty ETag if there is no such document.
-func read[T any](ctx context.Context, s *Store, name string) (value T, etag string, err error) {
+// readDocument returns a decoded document and its ETag. The ETag is empty if the document does not exist.
+func readDocument[T any](ctx context.Context, s *Store, name string) (value T, etag string, err error) {
 	data, etag, err := s.notes.Get(ctx, s.prefix+name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return value, "", nil
@@ -110,8 +115,9 @@ func read[T any](ctx context.Context, s *Store, name string) (value T, etag stri
 	return value, etag, nil
 }
 
-// write fails with [fs.ErrExist] if the document no longer has the ETag.
-func (s *Store) write(ctx context.Context, name string, data []byte, etag string) (string, error) {
+// writeIfMatch writes a document and returns its new ETag. It fails with [fs.ErrExist] if the document no longer has the given
+// ETag.
+func (s *Store) writeIfMatch(ctx context.Context, name string, data []byte, etag string) (string, error) {
 	if len(data) >= kopsstore.MaxObject {
 		return "", fmt.Errorf(".quorate/%s%s was not written: %d bytes are more than could be read again", s.prefix, name, len(data))
 	}

@@ -17,26 +17,28 @@ import (
 	"github.com/quorate/quorate/render"
 )
 
-// Input is all that a status is built from. The zero value is a cluster that needs no change.
+// Input is everything that a status is built from. The zero value describes a cluster that needs no change.
 type Input struct {
 	Cluster desired.Cluster
 	State   actual.State
 	Health  health.Report
 
-	// Failure is why there is no plan, or why it could not be started. Locked says that another process has the lease.
+	// Failure is why there is no plan, or why the plan could not be started.
 	Failure condition.Condition
-	Locked  bool
+	// Locked is set if another process has the cluster's lease.
+	Locked bool
 
 	Plan    diff.Plan
 	Rollout render.Rollout
-	// Render is the plan as reviewers read it. It may be nil.
+	// Render returns the plan in the form that reviewers read. It may be nil.
 	Render func() render.Plan
-	// Refusals are the forbidden changes of the plan. StaleRead is set if they may be due to an outdated read of AWS.
-	Refusals  []condition.Condition
+	// Refusals are the forbidden changes of the plan.
+	Refusals []condition.Condition
+	// StaleRead is set if the refusals may be caused by an outdated read of AWS.
 	StaleRead condition.Condition
 	Drift     Drift
 
-	// Proceeds says that the plan was carried out. If not, Pause or Hold may say why.
+	// Proceeds is set if the plan was applied. Otherwise Pause or Hold may give the reason.
 	Proceeds bool
 	Pause    condition.Condition
 	Hold     Hold
@@ -45,40 +47,43 @@ type Input struct {
 	// Awaits is what an empty plan waits for outside AWS.
 	Awaits condition.Condition
 
-	// Restore is [Operation.Restore]. RetryID is the confirmation that retries a halted rollout.
+	// Restore is set while an etcd restore is running or confirmed.
 	Restore condition.Condition
+	// RetryID is the ID of the confirmation that retries a halted rollout.
 	RetryID string
-	// Warnings need a person, and do not keep the manifests from being applied.
+	// Warnings need a user's attention, but do not keep the manifests from being applied.
 	Warnings []condition.Condition
 	Notices  []condition.Condition
 	Images   Images
-	// Stopped and Gone say that the cluster is at zero, or deleted, as its manifests ask.
+	// Stopped is set if the cluster is scaled to zero as its manifests ask, and Gone if it is deleted as they ask.
 	Stopped, Gone bool
-	// Summary is [Status.Summary].
+	// Summary says what the reconcile did; see [Status.Summary].
 	Summary string
 }
 
-// A Hold is the answer of the repository's rules, or a missing confirmation. The zero value holds nothing.
+// A Hold says that the repository's rules, or a missing confirmation, block the plan. The zero value blocks nothing.
 type Hold struct {
 	Active bool
 	Reason condition.Condition
-	// Refused means that time does not end it. Until is when the rules answer otherwise; zero if that is unknown.
+	// Refused means that waiting does not end the hold.
 	Refused bool
-	Until   time.Time
+	// Until is when the result of the rules will change. It is zero if that is unknown.
+	Until time.Time
 }
 
-// Drift is what differs from the manifests that were last applied.
+// Drift describes how AWS differs from the manifests that were last applied.
 type Drift struct {
 	// Known says that these manifests were fully applied before, so that every change of the plan corrects drift.
 	Known bool
 	// Correcting says that the plan undoes a change made outside Git.
 	Correcting bool
-	// Reported is set for drift that waits for a commit or a confirmation. Uncorrected are its changes.
+	// Reported is set for drift whose correction waits for a commit or a confirmation. Uncorrected has the changes that would
+	// correct it.
 	Reported    condition.Condition
 	Uncorrected []diff.Change
 }
 
-// Build classifies a reconcile, or an inspection by a command. It is a pure function.
+// Build computes the status from the facts of a reconcile, or of an inspection by a CLI command. It is a pure function.
 func Build(in Input) Status {
 	s := Status{
 		Name:       in.Cluster.Name,
@@ -92,13 +97,14 @@ func Build(in Input) Status {
 		Layout:     in.describeLayout(),
 	}
 	s.Converged = s.Applied && in.Drift.Reported.Code == ""
-	s.Sync = in.classify(s)
+	s.Sync = in.classifySync(s)
 	s.Operation = in.describeOperation(s)
 	s.Reconcile = in.describeReconcile(s)
 	return s
 }
 
-func (in Input) classify(s Status) Sync {
+// classifySync returns the sync state. The first case that matches wins. s must have its conditions and Applied set.
+func (in Input) classifySync(s Status) Sync {
 	why := s.SyncReason()
 	switch {
 	case in.Locked:
@@ -115,7 +121,7 @@ func (in Input) classify(s Status) Sync {
 		return Failed
 	case why.Code == condition.Paused:
 		return Paused
-	case in.blocks(why), in.Hold.Refused:
+	case in.isBlocking(why), in.Hold.Refused:
 		return Blocked
 	case in.Hold.Active, in.isUnreachable(), why.Code == condition.KarpenterLags, why.Code == condition.ChangesToCome:
 		return Waiting
@@ -125,20 +131,21 @@ func (in Input) classify(s Status) Sync {
 	return Progressing
 }
 
-// blocks reports that the condition keeps the cluster where it is until a person acts.
-func (in Input) blocks(c condition.Condition) bool {
+// isBlocking reports whether the condition stops all progress until a user acts.
+func (in Input) isBlocking(c condition.Condition) bool {
 	switch {
 	case !c.NeedsPerson(), c.Code == condition.Paused:
 		return false
 	case in.Hold.Active && c.Code == in.Hold.Reason.Code:
 		return true
 	case in.isRollingBack(), in.Report.Superseded:
-		return false // the halt blocks once Quorate has done all it can, unless a fix is on its way
+		return false // a halt blocks only after the rollback, and only if no fix is pending
 	}
-	return c.Until.IsZero() // otherwise Quorate does more at that time
+	return c.Until.IsZero() // with a deadline, Quorate acts by itself at that time
 }
 
-// listConditions puts the reconcile's own reason first, unless another one needs a person.
+// listConditions returns the conditions of the status, without duplicates. The main reason comes first, unless another
+// condition blocks progress until a user acts.
 func (in Input) listConditions() []condition.Condition {
 	all := slices.Concat([]condition.Condition{in.mainReason()}, in.Refusals, []condition.Condition{in.Pause}, in.listWaits())
 	if in.Hold.Active {
@@ -146,22 +153,23 @@ func (in Input) listConditions() []condition.Condition {
 	}
 	warnings := append(slices.Clip(in.Warnings), in.Drift.Reported)
 	if in.isApplied() {
-		return unique(slices.Concat(all, warnings))
+		return uniqueConditions(slices.Concat(all, warnings))
 	}
-	all = unique(in.withoutEchoes(all))
-	isDecided := in.hasFailure() || in.isRefused() || in.Report.State() == apply.Failed || in.isPaused()
-	if i := slices.IndexFunc(all, in.blocks); i > 0 && !isDecided {
+	all = uniqueConditions(in.mergeUnobservable(all))
+	failed := in.hasFailure() || in.Report.State() == apply.Failed
+	keepMainReasonFirst := failed || in.isRefused() || in.isPaused()
+	if i := slices.IndexFunc(all, in.isBlocking); i > 0 && !keepMainReasonFirst {
 		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
 	}
 	if len(all) == 0 {
 		return nil // the next reconcile verifies the changes; drift does not block that
 	}
-	return unique(slices.Concat(all, warnings))
+	return uniqueConditions(slices.Concat(all, warnings))
 }
 
-// withoutEchoes keeps one of the conditions that say, for each etcd member, that it cannot be observed. If the cluster is
-// known to be down, their remedy does not apply either: it is about access.
-func (in Input) withoutEchoes(all []condition.Condition) (kept []condition.Condition) {
+// mergeUnobservable keeps only one "cannot be observed" condition per code, instead of one per etcd member. If the cluster is
+// known to be down, it replaces them with WaitsForCluster, because their remedy is about access and does not apply.
+func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.Condition) {
 	isDown := in.Health.State == health.Down && !in.Health.Expected
 	for _, c := range all {
 		if c.Unseen() && isDown {
@@ -175,13 +183,13 @@ func (in Input) withoutEchoes(all []condition.Condition) (kept []condition.Condi
 	return kept
 }
 
-// listWaits leaves out the steps that only wait for the pause or the rules.
+// listWaits returns the waits of the report, except for steps that only wait for the pause or the rules.
 func (in Input) listWaits() []condition.Condition {
 	return slices.DeleteFunc(in.Report.Waits(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
 }
 
-// unique drops zero conditions and repetitions.
-func unique(all []condition.Condition) (kept []condition.Condition) {
+// uniqueConditions returns the conditions without zero values and duplicates.
+func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 	for _, c := range all {
 		if c.Code != "" && !slices.ContainsFunc(kept, c.Same) {
 			kept = append(kept, c)
@@ -190,7 +198,7 @@ func unique(all []condition.Condition) (kept []condition.Condition) {
 	return kept
 }
 
-// mainReason is what the reconcile waits for, or failed at.
+// mainReason returns the main condition that the reconcile waits for or failed with.
 func (in Input) mainReason() condition.Condition {
 	why := in.Report.Why()
 	switch {
@@ -207,13 +215,14 @@ func (in Input) mainReason() condition.Condition {
 	case in.Report.State() == apply.Done && in.Awaits.Code != "":
 		return in.Awaits
 	}
-	// AWS says no more than that something still uses a resource.
+	// AWS's error only says that a resource is still in use, so name what uses it.
 	if blockers := in.deletionBlockers(); len(blockers) > 0 && in.Report.State() == apply.Waiting {
-		return condition.Of(condition.LeftoversInTheWay, "leftovers", printable.Some(blockers, 3, "; "), "then", why)
+		return condition.Of(condition.DeletionBlocked, "leftovers", printable.Some(blockers, 3, "; "), "then", why)
 	}
 	return why
 }
 
+// holdReason returns the reason of the hold, with a note on a commit that only relaxes settings, and on the first repair.
 func (in Input) holdReason() condition.Condition {
 	why := in.Hold.Reason
 	if in.Plan.Empty() && in.Plan.Relaxes() {
@@ -225,7 +234,8 @@ func (in Input) holdReason() condition.Condition {
 	return why
 }
 
-// deletionBlockers are the resources of others that keep a cluster from being deleted, once its instances are gone.
+// deletionBlockers describes the foreign resources that block the deletion of a cluster. It returns none until the instances
+// are gone.
 func (in Input) deletionBlockers() (blockers []string) {
 	if !in.Plan.EndsCluster() || len(in.Plan.Instances) > 0 {
 		return nil
@@ -242,10 +252,11 @@ func (in Input) hasFailure() bool { return in.Failure.Code != "" }
 
 func (in Input) isRefused() bool { return len(in.Refusals) > 0 }
 
-// isPaused is false if a failure or a refusal would keep the plan from running anyway.
+// isPaused reports whether a pause is what keeps the plan from running. It is false if a failure or a refusal would do so
+// anyway.
 func (in Input) isPaused() bool { return in.Pause.Code != "" && !in.hasFailure() && !in.isRefused() }
 
-// isPlanDone reports that nothing is left to be changed, whether the cluster works or not.
+// isPlanDone reports whether nothing is left to change, regardless of the cluster's health.
 func (in Input) isPlanDone() bool {
 	if in.hasFailure() || in.Hold.Active || in.isRefused() {
 		return false
@@ -253,9 +264,10 @@ func (in Input) isPlanDone() bool {
 	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.Last()
 }
 
+// isApplied reports whether nothing is left to change or to wait for.
 func (in Input) isApplied() bool { return in.isPlanDone() && in.Report.State() == apply.Done }
 
-// isBlockedByImage reports that all is done but the rollouts of groups whose image is deregistered.
+// isBlockedByImage reports whether the only work left is the rollout of groups whose AMI is deregistered.
 func (in Input) isBlockedByImage() bool {
 	if in.hasFailure() || in.Hold.Active {
 		return false
@@ -263,14 +275,14 @@ func (in Input) isBlockedByImage() bool {
 	return len(in.Plan.Blocked) > 0 && in.Plan.Empty() && in.Report.State() == apply.Done
 }
 
-// isHaltedForGood reports that a rollout has halted, and that its rollback is finished.
-func (in Input) isHaltedForGood() bool { return in.Report.Stopped() && !in.Report.Acted() }
+// isHaltedAndRolledBack reports whether a rollout has halted and its rollback is finished.
+func (in Input) isHaltedAndRolledBack() bool { return in.Report.Stopped() && !in.Report.Acted() }
 
 func (in Input) isRollingBack() bool {
-	return in.Report.Halted && slices.ContainsFunc(in.Report.Repairs, isAtWork)
+	return in.Report.Halted && slices.ContainsFunc(in.Report.Repairs, isActiveRepair)
 }
 
-// isIdle reports that nothing more happens before the next commit or drift check.
+// isIdle reports whether nothing more will happen before the next commit or drift check.
 func (in Input) isIdle() bool {
 	switch {
 	case in.hasFailure():
@@ -278,9 +290,10 @@ func (in Input) isIdle() bool {
 	case in.isRefused() && !in.Report.Recovering:
 		return true
 	}
-	return in.isApplied() || in.isBlockedByImage() || in.isHaltedForGood()
+	return in.isApplied() || in.isBlockedByImage() || in.isHaltedAndRolledBack()
 }
 
+// isInFlight reports whether work has started that the next reconcile must continue.
 func (in Input) isInFlight() bool {
 	switch {
 	case in.Report.Recovering:
@@ -293,7 +306,7 @@ func (in Input) isInFlight() bool {
 	return true
 }
 
-// isFinishingWork reports that a plan which may not go on has not reached a safe point yet.
+// isFinishingWork reports whether a paused or blocked plan still has work that has not reached a safe point.
 func (in Input) isFinishingWork() bool {
 	for _, r := range in.Report.Repairs {
 		if r.Reason.Who == condition.Service || r.Err != nil {
@@ -308,7 +321,7 @@ func (in Input) isFinishingWork() bool {
 	return in.Report.Acted() || len(in.Report.Settling) > 0
 }
 
-// isUnreachable reports that the manifests are applied, and that only Kubernetes or etcd does not answer.
+// isUnreachable reports whether the manifests are applied, and the only problem is that Kubernetes or etcd does not answer.
 func (in Input) isUnreachable() bool {
 	if !in.isPlanDone() || !in.Drift.Known || in.Report.Acted() {
 		return false
@@ -349,19 +362,21 @@ func (in Input) operationKind() OperationKind {
 		return Rollout
 	case !in.Plan.Empty():
 		return Update
-	case slices.ContainsFunc(in.Report.Repairs, isAtWork):
+	case slices.ContainsFunc(in.Report.Repairs, isActiveRepair):
 		return Repair
 	}
 	return ""
 }
 
-// isAtWork is false for a repair that only reports what a person must do.
-func isAtWork(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.Person() }
+// isActiveRepair reports whether Quorate or AWS is working on the repair. It is false for a repair that only tells a user what
+// to do.
+func isActiveRepair(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.Person() }
 
-// haltCodes say why a rollout has halted, and how it goes on.
+// haltCodes are the codes of the conditions that give the cause and the remedy of a halted rollout.
 var haltCodes = []condition.Code{condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted}
 
-// describeHalt adds the remedy to a rollback, whose own conditions have none.
+// describeHalt returns the condition that explains a halt. During a rollback it builds one, because the rollback's own
+// conditions have no remedy.
 func (in Input) describeHalt(conditions []condition.Condition) condition.Condition {
 	for _, c := range conditions {
 		if slices.Contains(haltCodes, c.Code) {

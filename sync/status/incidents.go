@@ -11,7 +11,7 @@ import (
 // An EventKind says how a status has changed.
 type EventKind string
 
-// The kinds.
+// The kinds of events.
 const (
 	EventDown     EventKind = "down"
 	EventDegraded EventKind = "degraded"
@@ -19,59 +19,64 @@ const (
 	EventBlocked  EventKind = "blocked"
 	EventFailed   EventKind = "failed"
 	EventHalted   EventKind = "halted"
-	// EventRecovered means that the problem of the last event on the same axis is over.
+	// EventRecovered means that the problem of the last event about the same dimension, health or sync, is over.
 	EventRecovered EventKind = "recovered"
 )
 
-// An Event is a change of a status that operators should know of. It is notified, logged and audited.
+// An Event is a status change that operators should know about. It is sent as a notification, logged and audited.
 type Event struct {
 	Kind   EventKind      `json:"kind"`
 	Code   condition.Code `json:"code,omitempty"`
 	Cause  string         `json:"cause"`
 	Remedy string         `json:"remedy,omitempty"`
-	// Since is when the problem was first seen. Resolved is zero except for [EventRecovered].
-	Since    time.Time `json:"since"`
+	// Since is when the problem was first seen.
+	Since time.Time `json:"since"`
+	// Resolved is when the problem ended. It is set only for [EventRecovered].
 	Resolved time.Time `json:"resolved,omitzero"`
 }
 
-// How long a state must last before it is an event. Shorter ones are flaps.
+// How long a state must last before it causes an event. A shorter state is treated as flapping.
 const (
-	// downDelay takes a second observation, and outlasts an election of etcd's leader.
+	// downDelay allows for a second observation, and is longer than an etcd leader election.
 	downDelay = 15 * time.Second
-	// problemDelay is for all other problems.
+	// problemDelay applies to problems that have no delay of their own.
 	problemDelay = time.Minute
-	// workerDelay is for single workers. After a spot interruption, Auto Scaling needs about two minutes to notice.
+	// workerDelay applies if only workers are affected. After a spot interruption, Auto Scaling needs about two minutes to
+	// notice.
 	workerDelay = 5 * time.Minute
-	// recoveryDelay takes a second probe: a pod in a crash loop is ready now and then.
+	// recoveryDelay allows for a second probe, because a pod in a crash loop is ready now and then.
 	recoveryDelay = 25 * time.Second
-	// progressDelay is how long a change that was blocked or failing must go on before that counts as a recovery.
+	// progressDelay is how long a change that was blocked or failing must make progress before that counts as a recovery.
 	progressDelay = 5 * time.Minute
 )
 
-// Incidents are the open problems of one cluster, one for each axis. The zero value has none.
+// Incidents tracks the open problems of one cluster: one for its health and one for its sync. The zero value has none.
 type Incidents struct {
 	Health incident `json:"health,omitzero"`
 	Sync   incident `json:"sync,omitzero"`
 }
 
+// An incident tracks one period in which a cluster's health, or its sync, is not normal.
 type incident struct {
-	// Began is when the axis left its normal state; zero if it has not.
+	// Began is when the state stopped being normal. It is zero if no incident is open.
 	Began time.Time `json:"began"`
-	// Kind is the state now, or empty while it is normal again. KindSince is when that began.
+	// Kind is the current state, or empty while the state is normal again. KindSince is when the current state began.
 	Kind      EventKind `json:"kind,omitempty"`
 	KindSince time.Time `json:"kindSince"`
-	// FirstObserved is the time of the first observation of health in that state, by the clock of the observations.
+	// FirstObserved is the timestamp of the first health report in the current state. A different timestamp confirms the
+	// state.
 	FirstObserved time.Time `json:"firstObserved,omitzero"`
-	// Last is the latest event; zero if there was none. Sent identifies all of them.
-	Last Event    `json:"last,omitzero"`
+	// Last is the latest event, or zero if there was none.
+	Last Event `json:"last,omitzero"`
+	// Sent has a key for each cause that has been reported, so that none is reported twice.
 	Sent []string `json:"sent,omitempty"`
 }
 
-// IsZero reports that no problem is open.
+// IsZero reports whether no incident is open.
 func (i Incidents) IsZero() bool { return i.Health.Began.IsZero() && i.Sync.Began.IsZero() }
 
-// Observe takes the cluster's status at a time, and returns the events that are due. Call it with every new status, and
-// regularly with the same one.
+// Observe updates the incidents with the cluster's status, and returns the events that are due. Call it with every new status,
+// and periodically with an unchanged one.
 func (i *Incidents) Observe(s Status, now time.Time) []Event {
 	events := i.Health.observeHealth(s.Health, now)
 	isStillUnhealthy := !i.Health.Began.IsZero()
@@ -80,30 +85,32 @@ func (i *Incidents) Observe(s Status, now time.Time) []Event {
 
 var healthEvents = map[health.State]EventKind{health.Down: EventDown, health.Degraded: EventDegraded, health.Unknown: EventUnknown}
 
+// observeHealth updates the health incident with a report, and returns the events that are due.
 func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 	switch {
 	case report.ObservedAt.IsZero():
 		return nil
 	case report.State == health.Healthy && i.isStillPending(report):
-		i.pause()
+		i.suspendRecovery()
 		return nil
 	case report.State == health.Healthy, report.Expected && report.OnlyLacksAccess():
-		if !i.enterHealth("", report, now) && i.Last.Kind != "" {
+		isConfirmed := i.setHealthState("", report, now)
+		if !isConfirmed && i.Last.Kind != "" {
 			return nil
 		}
 		return i.resolveAfter(recoveryDelay, now)
 	case report.Expected:
-		i.pause() // a restore or a stop does not end an outage
+		i.suspendRecovery() // a restore or a stop does not end an outage
 		return nil
 	}
 	kind := healthEvents[report.State]
-	isConfirmed := i.enterHealth(kind, report, now)
+	isConfirmed := i.setHealthState(kind, report, now)
 	since := i.KindSince
 	if i.Last.Kind == "" || kind == EventDown {
 		since = i.Began // a cluster that alternates between two bad states is not flapping
 	}
 	if kind == i.Last.Kind {
-		return i.sendNewFinding(kind, report)
+		return i.emitNewFinding(kind, report)
 	}
 	switch {
 	case kind == EventUnknown && i.Last.Kind == EventDown:
@@ -117,21 +124,22 @@ func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 	if i.Last.Kind == EventDown {
 		events = append(events, i.describeRecovery()) // the outage is over, although the incident is not
 	}
-	i.noteFindings(report.Findings...)
-	return append(events, i.send(kind, report.Why())...)
+	i.markFindingsSent(report.Findings...)
+	return append(events, i.emitEvent(kind, report.Why())...)
 }
 
-// enterHealth notes the state, and reports whether it has been observed a second time.
-func (i *incident) enterHealth(kind EventKind, report health.Report, now time.Time) (isConfirmed bool) {
+// setHealthState sets the current state, and reports whether a second health report has confirmed it.
+func (i *incident) setHealthState(kind EventKind, report health.Report, now time.Time) (isConfirmed bool) {
 	if i.Kind != kind || i.KindSince.IsZero() {
 		i.FirstObserved = report.ObservedAt
 	}
-	i.enter(kind, now)
+	i.setState(kind, now)
 	return !report.ObservedAt.Equal(i.FirstObserved)
 }
 
-// pause keeps an incident that was notified open, without counting the time towards its recovery.
-func (i *incident) pause() {
+// suspendRecovery keeps a reported incident open, and stops the time from counting towards its recovery. It discards an
+// incident that has not been reported.
+func (i *incident) suspendRecovery() {
 	if i.Last.Kind == "" {
 		*i = incident{}
 	}
@@ -139,14 +147,14 @@ func (i *incident) pause() {
 	i.KindSince = time.Time{}
 }
 
-// isStillPending reports that the node of the last event is being replaced, and that its successor is not ready yet.
+// isStillPending reports whether the node of the last event is being replaced, and its replacement is not ready yet.
 func (i *incident) isStillPending(report health.Report) bool {
 	return i.Last.Kind != "" && hasCode(report.Pending, i.Last.Code)
 }
 
-// sendNewFinding reports a second problem of a cluster whose state has been notified. Only the worst finding is a reason
-// for being down or unknown.
-func (i *incident) sendNewFinding(kind EventKind, report health.Report) []Event {
+// emitNewFinding returns an event for an additional problem of a cluster whose state has already been reported. If the cluster
+// is down or unknown, only its worst finding is considered.
+func (i *incident) emitNewFinding(kind EventKind, report health.Report) []Event {
 	findings := report.Findings
 	if kind != EventDegraded {
 		findings = []condition.Condition{report.Why()}
@@ -154,14 +162,14 @@ func (i *incident) sendNewFinding(kind EventKind, report health.Report) []Event 
 	for _, c := range findings {
 		isNew := !slices.Contains(i.Sent, findingKey(c)) && !health.IsAboutAccess(c)
 		if isNew && report.ObservedAt.Sub(c.Since) >= healthDelay(report.State, c) {
-			i.noteFindings(c)
-			return i.send(kind, c)
+			i.markFindingsSent(c)
+			return i.emitEvent(kind, c)
 		}
 	}
 	return nil
 }
 
-func (i *incident) noteFindings(findings ...condition.Condition) {
+func (i *incident) markFindingsSent(findings ...condition.Condition) {
 	for _, c := range findings {
 		if !slices.Contains(i.Sent, findingKey(c)) {
 			i.Sent = append(i.Sent, findingKey(c))
@@ -169,7 +177,8 @@ func (i *incident) noteFindings(findings ...condition.Condition) {
 	}
 }
 
-// findingKey is the same for all workers, because a cluster can lose hundreds for one reason.
+// findingKey returns the key that deduplicates a finding. All failed workers share one key, because a cluster can lose
+// hundreds for one reason.
 func findingKey(c condition.Condition) string {
 	if c.Code == condition.WorkerDown {
 		return string(c.Code)
@@ -181,6 +190,7 @@ func hasCode(all []condition.Condition, code condition.Code) bool {
 	return slices.ContainsFunc(all, func(c condition.Condition) bool { return c.Code == code })
 }
 
+// healthDelay returns how long a state with these findings must last before it causes an event.
 func healthDelay(state health.State, findings ...condition.Condition) time.Duration {
 	isNotAboutWorkers := func(c condition.Condition) bool {
 		return c.Code != condition.WorkerDown && c.Code != condition.WorkersMissing
@@ -194,33 +204,34 @@ func healthDelay(state health.State, findings ...condition.Condition) time.Durat
 	return workerDelay
 }
 
-// notReconciledCodes say nothing about the cluster's sync.
+// notReconciledCodes are the reasons for a reconcile that did not run, and so says nothing about the cluster's sync.
 var notReconciledCodes = []condition.Code{condition.LeaseHeld, condition.CommitOvertaken, condition.FirstReconcile}
 
+// observeSync updates the sync incident with a status, and returns the events that are due.
 func (i *incident) observeSync(s Status, isStillUnhealthy bool, now time.Time) []Event {
 	why := s.SyncReason()
 	switch {
 	case slices.Contains(notReconciledCodes, why.Code):
 		return nil
 	case s.Sync == Failed:
-		return i.report(EventFailed, why, problemDelay, now)
+		return i.reportOnce(EventFailed, why, problemDelay, now)
 	case s.Operation.Halted && !slices.Contains(i.Sent, string(EventHalted)):
 		return i.reportHalt(s.Operation.Halt, now)
 	case s.Operation.Halted && (s.Sync != Blocked || isHalt(why)):
 		return nil
 	case s.Sync == Blocked && s.Operation.InFlight:
-		return i.report(EventBlocked, why, problemDelay, now)
+		return i.reportOnce(EventBlocked, why, problemDelay, now)
 	case s.Sync == Blocked:
 		if why.Code == condition.ManifestInvalid {
-			why.About = why.Cause() // another mistake is news
+			why.About = why.Cause() // a different mistake in the manifests gets its own event
 		}
-		return i.report(EventBlocked, why, 0, now) // no reconcile follows that could end it
+		return i.reportOnce(EventBlocked, why, 0, now) // no delay: no reconcile follows that could end the problem
 	case hasCode(s.Conditions, condition.RepositoryUnreachable):
-		return i.report(EventFailed, s.Conditions[len(s.Conditions)-1], problemDelay, now)
+		return i.reportOnce(EventFailed, s.Conditions[len(s.Conditions)-1], problemDelay, now)
 	}
-	i.enter("", now)
+	i.setState("", now)
 	if s.Applied {
-		i.Sent = nil // the same cause is news again, even if "recovered" is not sent yet
+		i.Sent = nil // report the same cause again if it recurs, even before "recovered" is sent
 	}
 	i.Sent = slices.DeleteFunc(i.Sent, func(key string) bool { return key == string(EventHalted) }) // a retry can halt again
 	switch {
@@ -235,31 +246,32 @@ func (i *incident) observeSync(s Status, isStillUnhealthy bool, now time.Time) [
 }
 
 func isHalt(c condition.Condition) bool {
-	return slices.Contains(haltCodes, c.Code) || c.Code == condition.RollHaltedBefore
+	return slices.Contains(haltCodes, c.Code) || c.Code == condition.RollStillHalted
 }
 
+// reportHalt returns the event for a halted rollout. It returns none until the halt's condition is known.
 func (i *incident) reportHalt(halt condition.Condition, now time.Time) []Event {
-	i.enter(EventHalted, now)
+	i.setState(EventHalted, now)
 	if halt.Code == "" {
 		return nil
 	}
 	i.Sent = append(i.Sent, string(EventHalted))
-	return i.send(EventHalted, halt)
+	return i.emitEvent(EventHalted, halt)
 }
 
-// report sends each cause once in an incident.
-func (i *incident) report(kind EventKind, why condition.Condition, delay time.Duration, now time.Time) []Event {
-	i.enter(kind, now)
+// reportOnce returns an event once the state has lasted for the delay. Each cause is reported only once per incident.
+func (i *incident) reportOnce(kind EventKind, why condition.Condition, delay time.Duration, now time.Time) []Event {
+	i.setState(kind, now)
 	key := string(kind) + " " + string(why.Code) + " " + why.About
 	if slices.Contains(i.Sent, key) || now.Sub(i.KindSince) < delay {
 		return nil
 	}
 	i.Sent = append(i.Sent, key)
-	return i.send(kind, why)
+	return i.emitEvent(kind, why)
 }
 
-// enter notes the current state. An empty kind opens no incident.
-func (i *incident) enter(kind EventKind, now time.Time) {
+// setState sets the current state, and opens an incident if none is open. An empty kind means normal, and opens no incident.
+func (i *incident) setState(kind EventKind, now time.Time) {
 	if i.Began.IsZero() && kind == "" {
 		return
 	}
@@ -272,12 +284,14 @@ func (i *incident) enter(kind EventKind, now time.Time) {
 	}
 }
 
-func (i *incident) send(kind EventKind, why condition.Condition) []Event {
+// emitEvent returns an event for the condition, and remembers it as the latest one.
+func (i *incident) emitEvent(kind EventKind, why condition.Condition) []Event {
 	i.Last = Event{Kind: kind, Code: why.Code, Cause: why.Cause(), Remedy: why.Remedy(), Since: i.Began}
 	return []Event{i.Last}
 }
 
-// resolveAfter closes an incident whose axis has been normal for the delay. One without an event is closed at once.
+// resolveAfter closes the incident once the state has been normal for the delay, and returns the recovery event. An incident
+// that was never reported is closed at once, without an event.
 func (i *incident) resolveAfter(delay time.Duration, now time.Time) []Event {
 	if i.Last.Kind == "" {
 		*i = incident{}

@@ -15,12 +15,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Layout is the instances of a cluster as the latest reconcile saw them.
+// Layout describes the instances of a cluster as the latest reconcile observed them.
 type Layout struct {
-	// ControlPlane is empty unless that reconcile observed it.
+	// ControlPlane is empty if the reconcile did not observe the control plane.
 	ControlPlane []Node  `json:"controlPlane,omitempty"`
 	Workers      []Group `json:"workers,omitempty"`
-	// Stages are the groups whose instances are to be replaced, in that order. StagesTake is their estimated time.
+	// Stages are the groups whose instances are to be replaced, in order. StagesTake is their estimated total duration.
 	Stages     []render.Stage `json:"stages,omitempty"`
 	StagesTake time.Duration  `json:"-"`
 	// ZoneLoss is what the loss of each zone would cost a healthy cluster. Show it only while [health.Report.IsSteady].
@@ -33,40 +33,41 @@ type Node struct {
 	Zone     string    `json:"zone"`
 	Instance string    `json:"instance,omitempty"`
 	Launched time.Time `json:"launched,omitzero"`
-	// State is ready, recovering, or leaving for one that is being replaced.
+	// State is "ready", "recovering", or "leaving" if the node is being replaced.
 	State string `json:"state"`
-	// Turn is its place among the groups that are to be replaced, from 1; 0 for one that stays.
+	// Turn is the position of the node's group in the rollout, starting at 1. It is 0 if the node is not replaced.
 	Turn int `json:"turn,omitempty"`
-	// Balancer is what the load balancers do with it: healthy, unhealthy, draining or out; empty without any.
+	// Balancer is the node's worst state in any load balancer: "healthy", "unhealthy", "draining" or "out". It is empty
+	// without load balancers.
 	Balancer string                `json:"loadBalancer,omitempty"`
 	Members  []Member              `json:"members,omitempty"`
 	Missing  []condition.Condition `json:"missing,omitempty"`
 }
 
-// A Member is one of etcd.
+// A Member is an etcd member.
 type Member struct {
 	Etcd string `json:"etcd,omitempty"`
 	Name string `json:"name"`
-	// Role is leader, follower or learner, and that it is unhealthy, or that this is unknown, before these.
+	// Role is "leader", "follower" or "learner". For a voting member that is not healthy, it is the member's health instead.
 	Role string `json:"role"`
-	// Behind is how many entries of the log it has not applied yet.
+	// Behind is the number of Raft log entries that the member has not applied yet.
 	Behind uint64 `json:"behind"`
-	// Attached reports that its volume is attached to the instance.
+	// Attached is set if the member's volume is attached to the instance.
 	Attached bool   `json:"volumeAttached"`
 	Reason   string `json:"reason,omitempty"`
 }
 
-// A Group is one of workers.
+// A Group is an Auto Scaling group outside the control plane.
 type Group struct {
 	Name      string   `json:"name"`
 	Zones     []string `json:"zones"`
 	Min       int      `json:"min"`
 	Max       int      `json:"max"`
 	InService int      `json:"inService"`
-	// Old are the instances that are to be replaced.
+	// Old is the number of instances that are to be replaced.
 	Old  int `json:"old"`
 	Turn int `json:"turn,omitempty"`
-	// Nodes are its instances.
+	// Nodes are the group's instances.
 	Nodes []Worker `json:"nodes,omitempty"`
 }
 
@@ -91,19 +92,20 @@ func (in Input) describeLayout() Layout {
 	}
 	if seen := in.Report.Status; seen != nil {
 		for _, n := range seen.Nodes {
-			l.ControlPlane = append(l.ControlPlane, nodeOf(n, l.turnOf(n.Group)))
+			l.ControlPlane = append(l.ControlPlane, describeNode(n, l.stageNumber(n.Group)))
 		}
 	}
 	for _, g := range topology.Of[topology.AutoScalingGroup](in.Cluster.Topology) {
 		if g.Role != topology.ControlPlane {
-			l.Workers = append(l.Workers, in.describeGroup(g, l.turnOf(g.Ref())))
+			l.Workers = append(l.Workers, in.describeGroup(g, l.stageNumber(g.Ref())))
 		}
 	}
 	return l
 }
 
-// turnOf is the place of a group among the stages, from 1; 0 if its instances stay.
-func (l Layout) turnOf(group topology.Ref) int {
+// stageNumber returns the position of a group among the stages, starting at 1. It returns 0 if none of its instances is
+// replaced.
+func (l Layout) stageNumber(group topology.Ref) int {
 	return 1 + slices.IndexFunc(l.Stages, func(s render.Stage) bool { return s.Group == group })
 }
 
@@ -123,21 +125,22 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 	return out
 }
 
-func nodeOf(m controlplane.Node, turn int) Node {
+func describeNode(m controlplane.Node, turn int) Node {
 	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", Turn: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
+	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
 	switch {
-	case !m.Leaving.IsZero(), turn == 1 && (n.Balancer == "draining" || n.Balancer == "out"): // clients go first
+	case !m.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
 		n.State = "leaving"
 	case !m.Ready():
 		n.State = "recovering"
 	}
 	for _, s := range m.Members {
-		n.Members = append(n.Members, Member{Etcd: s.Etcd, Name: s.Name, Role: roleOf(s), Behind: s.Behind, Attached: s.Attached, Reason: s.Reason})
+		n.Members = append(n.Members, Member{Etcd: s.Etcd, Name: s.Name, Role: describeRole(s), Behind: s.Behind, Attached: s.Attached, Reason: s.Reason})
 	}
 	return n
 }
 
-func roleOf(s controlplane.Member) string {
+func describeRole(s controlplane.Member) string {
 	switch {
 	case s.Health != quorum.Healthy && !s.Learner:
 		return s.Health.String()
@@ -149,29 +152,30 @@ func roleOf(s controlplane.Member) string {
 	return "follower"
 }
 
-// worstBalancerState is what the load balancer says that has least use for an instance.
+// worstBalancerState returns the worst state that an instance has in any of the load balancers, or "" if there are none.
 func worstBalancerState(all []rollout.Balancer) string {
-	words := []string{"", "healthy", "unhealthy", "draining", "out"}
-	word := 0
+	states := []string{"", "healthy", "unhealthy", "draining", "out"} // from best to worst
+	worst := 0
 	for _, b := range all {
 		switch {
 		case b.State == rollout.Out:
-			word = max(word, 4)
+			worst = max(worst, 4)
 		case b.State == rollout.Draining:
-			word = max(word, 3)
+			worst = max(worst, 3)
 		case !b.Serves:
-			word = max(word, 2)
+			worst = max(worst, 2)
 		default:
-			word = max(word, 1)
+			worst = max(worst, 1)
 		}
 	}
-	return words[word]
+	return states[worst]
 }
 
 // listWorkers lists the instances of a group, without those in its warm pool.
 func listWorkers(group topology.Ref, instances []topology.Instance, outdated []render.Going) (workers []Worker) {
 	for _, m := range instances {
-		if m.Group != group && m.Detached != group || m.Warm() {
+		inGroup := m.Group == group || m.Detached == group
+		if !inGroup || m.Warm() {
 			continue
 		}
 		w := Worker{Instance: m.ID, Zone: m.Zone, Type: m.InstanceType, Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"), Launched: m.Launched, State: cmp.Or(m.Lifecycle, m.State)}

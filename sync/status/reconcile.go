@@ -17,22 +17,23 @@ import (
 type Reconcile struct {
 	Outcome Outcome
 	Requeue Requeue
-	// RequeueAt is when the rules answer otherwise. It is set only with [RequeueNever].
+	// RequeueAt is when the result of the repository's rules will change. It is set only with [RequeueNever].
 	RequeueAt time.Time
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
-	// Gated means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does
-	// not help that, or that the plan has a forbidden change.
+	// Gated means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does not end
+	// that, or that the plan has a forbidden change.
 	Gated, Refused bool
-	// Stuck means that Quorate can do no more: a rollout has halted, an image is deregistered, etcd is full, or the
-	// resources of others block a deletion.
+	// Stuck means that Quorate can do no more: a rollout has halted, an AMI is deregistered, etcd is full, or foreign
+	// resources block a deletion.
 	Stuck bool
 	// Observed means that AWS was read, so that Paused and Stopped are known.
 	Observed, Paused, Stopped, Gone bool
 
-	// Steps are those that had their turn, and Waits the codes of all that was waited for.
+	// Steps are the steps that ran, without those that waited for an earlier step.
 	Steps []Step
+	// Waits has the code of every condition that the reconcile waited for.
 	Waits []condition.Code
 	// Drift counts the drifted resources by the risk of correcting them.
 	Drift           map[diff.Risk]int
@@ -42,10 +43,10 @@ type Reconcile struct {
 	Change          Change
 }
 
-// An Outcome is a reconcile in one word.
+// An Outcome summarizes a reconcile in one word.
 type Outcome string
 
-// The outcomes. A reconcile has the first that fits.
+// The outcomes, in order of precedence. A reconcile gets the first one that applies.
 const (
 	OutcomeLocked    Outcome = "locked"    // another process had the cluster's lease
 	OutcomeError     Outcome = "error"     // it could not observe or plan
@@ -59,12 +60,13 @@ const (
 // Requeue says when the next reconcile is needed.
 type Requeue int
 
-// The values.
+// The values of [Requeue].
 const (
-	// RequeueNever leaves it to the next commit, drift check or change of health.
+	// RequeueNever waits for the next commit, drift check or change of health.
 	RequeueNever Requeue = iota
+	// RequeueSoon continues work in flight, or retries for the lease.
 	RequeueSoon
-	// RequeueUnreachable and RequeueFailed wait longer each time.
+	// RequeueUnreachable and RequeueFailed retry with increasing backoff.
 	RequeueUnreachable
 	RequeueFailed
 )
@@ -72,10 +74,10 @@ const (
 // A Step is the effect of one step of the plan, and how it ended: done, waiting, failed or refused.
 type Step struct{ Effect, State string }
 
-// Images counts the instance groups whose AMI has a successor, or no longer exists.
+// Images counts the instance groups whose AMI is outdated or deregistered.
 type Images struct{ Outdated, Deregistered int }
 
-// EtcdUsage is how full one etcd cluster is, in bytes.
+// EtcdUsage is the database size and the quota of one etcd cluster, in bytes.
 type EtcdUsage struct {
 	Name               string
 	File, InUse, Quota int64
@@ -88,29 +90,30 @@ type EtcdAction struct {
 	Failed          bool
 }
 
-// EtcdOperations are the values of [EtcdAction.Operation].
+// EtcdOperations returns the possible values of [EtcdAction.Operation].
 func EtcdOperations() []string { return controlplane.MaintenanceOperations }
 
-// A Change is what a rollout record needs to know of a reconcile.
+// A Change is the part of a reconcile that goes into the history of rollouts.
 type Change struct {
 	// Render is nil if there is no plan, or if it is empty.
 	Render func() render.Plan
-	// Proceeds says that the plan was carried out.
+	// Proceeds is set if the plan was applied.
 	Proceeds bool
-	// Maintenance says that no commit asked for it. CorrectsDrift says that it undoes a change made outside Git.
+	// Maintenance is set if no new commit asked for the change. CorrectsDrift is set if it undoes a change made outside Git.
 	Maintenance, CorrectsDrift bool
-	// OnlyRemoves says that none of the instances that go gets a successor.
+	// OnlyRemoves is set if instances are removed, and none of them is replaced.
 	OnlyRemoves bool
 	Approval    Approval
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
-	// Quorums are the counts of healthy etcd members that were seen, or that the gate allowed.
+	// Quorums has the numbers of healthy etcd members that were observed, and those that remained after a removal that the
+	// gate allowed.
 	Quorums []health.Quorum
 	// RolledBack names the Auto Scaling groups that returned to their previous launch template version.
 	RolledBack []string
 }
 
-// Approval is who allowed a change.
+// Approval records who approved a change.
 type Approval struct {
 	// Approvers are user names, separated by commas. Override is the reason for overriding the rules.
 	Approvers, Override string
@@ -120,8 +123,8 @@ type Approval struct {
 
 func (in Input) describeReconcile(s Status) Reconcile {
 	r := Reconcile{
-		Outcome:  in.outcome(s),
-		Requeue:  in.requeue(),
+		Outcome:  in.classifyOutcome(s),
+		Requeue:  in.decideRequeue(),
 		PlanDone: in.isPlanDone(),
 		Gated:    in.Hold.Active,
 		Refused:  in.isRefused() || in.Hold.Refused,
@@ -160,7 +163,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 	return r
 }
 
-func (in Input) outcome(s Status) Outcome {
+func (in Input) classifyOutcome(s Status) Outcome {
 	switch {
 	case in.Locked:
 		return OutcomeLocked
@@ -178,7 +181,7 @@ func (in Input) outcome(s Status) Outcome {
 	return OutcomeWaiting
 }
 
-func (in Input) requeue() Requeue {
+func (in Input) decideRequeue() Requeue {
 	switch {
 	case in.isIdle():
 		return RequeueNever
@@ -192,6 +195,7 @@ func (in Input) requeue() Requeue {
 	return RequeueNever
 }
 
+// isStuck reports whether Quorate can do no more without a user; see [Reconcile.Stuck].
 func (in Input) isStuck() bool {
 	isEtcdFull := func(r controlplane.Repair) bool {
 		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
@@ -202,10 +206,11 @@ func (in Input) isStuck() bool {
 	case slices.ContainsFunc(in.Report.Repairs, isEtcdFull):
 		return true
 	}
-	return in.isBlockedByImage() || in.isHaltedForGood()
+	return in.isBlockedByImage() || in.isHaltedAndRolledBack()
 }
 
-// countDrift counts what is corrected and what is left to a person. On the way to another commit, only the latter is known.
+// countDrift counts drifted resources by risk: those that the plan corrects, and those that are left to a user. While a new
+// commit is being applied, only the latter are known.
 func (in Input) countDrift() map[diff.Risk]int {
 	var drifted diff.Plan
 	if in.Drift.Known {
@@ -214,9 +219,6 @@ func (in Input) countDrift() map[diff.Risk]int {
 	drifted.Changes = slices.Concat(drifted.Changes, in.Drift.Uncorrected)
 	return drifted.Risks()
 }
-
-// rollbackCodes are the reasons of the repairs that return a group to its previous launch template version.
-var rollbackCodes = []condition.Code{condition.GroupStepsBack, condition.InstanceStepsBack, condition.WorkersStepBack}
 
 func (in Input) describeChange() Change {
 	c := Change{
@@ -237,25 +239,28 @@ func (in Input) describeChange() Change {
 		}
 	}
 	for _, r := range in.Report.Repairs {
-		if slices.Contains(rollbackCodes, r.Reason.Code) && r.Err == nil {
+		if r.Reason.Code == condition.GroupStepsBack && r.Err == nil {
 			c.RolledBack = append(c.RolledBack, r.Group.Name)
 		}
 	}
 	return c
 }
 
+// onlyRemovesInstances reports whether the plan removes instances, and all of them are surplus.
 func (in Input) onlyRemovesInstances() bool {
 	surplus := 0
-	going := 0
+	removed := 0
 	for _, c := range in.Plan.Changes {
 		surplus += len(c.Surplus())
 	}
 	for _, stage := range in.Rollout.Stages {
-		going += len(stage.Instances)
+		removed += len(stage.Instances)
 	}
-	return going > 0 && surplus >= going
+	return removed > 0 && surplus >= removed
 }
 
+// listQuorums returns the values for [Change.Quorums]: the observed quorum of each etcd cluster, and the gate's count for each
+// removal.
 func (in Input) listQuorums() (all []health.Quorum) {
 	seen := in.Report.Status
 	for _, v := range in.Report.Etcd {

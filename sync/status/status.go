@@ -1,7 +1,7 @@
-// Package status defines the one value that says how a cluster is, and the one function that builds it.
+// Package status computes the status of a cluster, which all outputs share.
 //
 // [Build] turns the facts of a reconcile into a [Status]. Commit statuses, comments, the CLI, the UI, metrics and the audit
-// log only format that value. [Incidents.Observe] finds the changes of it that operators are notified of.
+// log only format that value. [Incidents.Observe] finds the status changes that operators are notified of.
 package status
 
 import (
@@ -16,7 +16,7 @@ import (
 // Sync says how AWS compares with the manifests, and what happens next. It is independent of health.
 type Sync string
 
-// The values.
+// The values of [Sync].
 const (
 	// Blocked means that a person must act.
 	Blocked Sync = "Blocked"
@@ -35,7 +35,7 @@ const (
 // Syncs lists the values, the most urgent first.
 func Syncs() []Sync { return []Sync{Blocked, Failed, Paused, Waiting, Progressing, Synced} }
 
-// A Status is how one cluster is at one moment.
+// A Status is the health and the sync state of one cluster at one moment.
 type Status struct {
 	Name   string `json:"name"`
 	Region string `json:"region,omitempty"`
@@ -46,15 +46,15 @@ type Status struct {
 
 	Health health.Report `json:"health"`
 	Sync   Sync          `json:"sync"`
-	// Conditions are why it is not synced, the most important first.
+	// Conditions are the reasons why the cluster is not synced, the most important first.
 	Conditions []condition.Condition `json:"conditions,omitempty"`
-	// Notices block nothing: the cluster is stopped, or a newer image exists.
+	// Notices are informational and block nothing, for example that the cluster is stopped or that a newer AMI exists.
 	Notices   []condition.Condition `json:"notices,omitempty"`
 	Operation Operation             `json:"operation,omitzero"`
 
 	// Applied means that the manifests are fully applied and verified. Drift that is only reported may remain.
 	Applied bool `json:"applied"`
-	// Converged is Applied without such drift.
+	// Converged means that Applied is set and no reported drift remains.
 	Converged bool `json:"-"`
 	// Summary says what the reconcile did, if none of its steps waits or has failed.
 	Summary string `json:"-"`
@@ -64,13 +64,13 @@ type Status struct {
 	Reconcile Reconcile `json:"-"`
 }
 
-// An Operation is what is running or queued.
+// An Operation describes the work that is running or queued for a cluster.
 type Operation struct {
-	// Kind is empty if there is none.
+	// Kind is empty if nothing is running or queued.
 	Kind OperationKind `json:"kind,omitempty"`
-	// InFlight means that it has started, and that the next reconciles continue it.
+	// InFlight means that the operation has started, and that the next reconciles continue it.
 	InFlight bool `json:"inFlight,omitempty"`
-	// StepsDone of Steps were finished in the latest reconcile.
+	// StepsDone is the number of steps that the latest reconcile finished, out of Steps.
 	StepsDone int `json:"stepsDone,omitempty"`
 	Steps     int `json:"steps,omitempty"`
 	// UpgradeStep is set for an upgrade over several minor versions, as in "upgrade step 1 of 2, to 1.35.4".
@@ -79,7 +79,7 @@ type Operation struct {
 	Restore condition.Condition `json:"restore,omitzero"`
 	// Halted is set from the halt of a rollout until a commit, a confirmation or a recovery ends it.
 	Halted bool `json:"halted,omitempty"`
-	// Halt is the cause and the remedy of that. It is zero for one reconcile, until the ID of a retry is known.
+	// Halt has the cause and the remedy of the halt. It is zero for the first reconcile, until the ID for a retry is known.
 	Halt condition.Condition `json:"halt,omitzero"`
 }
 
@@ -97,7 +97,7 @@ const (
 	Repair          OperationKind = "repair"
 )
 
-// SyncReason is the most important condition; zero if there is none.
+// SyncReason returns the most important condition, or zero if there is none.
 func (s Status) SyncReason() condition.Condition {
 	if len(s.Conditions) == 0 {
 		return condition.Condition{}
@@ -105,16 +105,17 @@ func (s Status) SyncReason() condition.Condition {
 	return s.Conditions[0]
 }
 
-// Why is the one reason to show for the cluster. Bad health comes before the sync.
+// Why returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
 func (s Status) Why() condition.Condition {
 	lacksAccess := s.Health.Why().Code == condition.HealthNoAccess && s.Sync == Synced
-	if s.Health.NeedsAttention() && len(s.Health.Findings) > 0 || lacksAccess {
+	isUnhealthy := s.Health.NeedsAttention() && len(s.Health.Findings) > 0
+	if isUnhealthy || lacksAccess {
 		return s.Health.Why()
 	}
 	return s.SyncReason()
 }
 
-// Compare orders clusters for a list: the one that needs a person most urgently comes first.
+// Compare orders statuses by health and then by sync, so that the cluster that most urgently needs attention comes first.
 func Compare(a, b Status) int {
 	return cmp.Or(cmp.Compare(a.healthRank(), b.healthRank()), cmp.Compare(slices.Index(Syncs(), a.Sync), slices.Index(Syncs(), b.Sync)))
 }
@@ -126,13 +127,13 @@ func (s Status) healthRank() int {
 	return slices.Index(health.States(), s.Health.State)
 }
 
-// NotReconciled is the status of a cluster before its first reconcile since the service started.
+// NotReconciled returns the status of a cluster that has not been reconciled since the service started.
 func NotReconciled(name string) Status {
 	first := condition.Of(condition.FirstReconcile)
 	return Status{Name: name, Health: health.Unobserved(first, time.Time{}), Sync: Waiting, Conditions: []condition.Condition{first}}
 }
 
-// WithHealth returns the status with a later observation. An earlier one is ignored.
+// WithHealth returns the status with the given health report, unless that report is empty or older than the current one.
 func (s Status) WithHealth(report health.Report) Status {
 	if report.State != "" && !report.ObservedAt.Before(s.Health.ObservedAt) {
 		s.Health = report
@@ -140,7 +141,8 @@ func (s Status) WithHealth(report health.Report) Status {
 	return s
 }
 
-// WithRepositoryFailure returns the status while Git cannot be read: a newer commit may exist.
+// WithRepositoryFailure returns the status with a condition saying that Git cannot be read. A synced cluster becomes [Failed],
+// because a newer commit may exist.
 func (s Status) WithRepositoryFailure(why condition.Condition) Status {
 	switch {
 	case why.Code == "", s.SyncReason().Code == condition.RepositoryUnavailable:
@@ -153,14 +155,14 @@ func (s Status) WithRepositoryFailure(why condition.Condition) Status {
 	return s
 }
 
-// Document is the name of a [Stored] status in a cluster's folder of Quorate's state.
+// Document is the file name of a [Stored] status in a cluster's folder of Quorate's state.
 const Document = "status.json"
 
-// Stored is the service's status of a cluster in the state store. It lets a command without --server give the same
-// answer. No decision about the cluster depends on it.
+// Stored is the copy of a cluster's status that the service keeps in the state store. It lets a command without --server show
+// the same status. No decision about the cluster depends on it.
 type Stored struct {
 	Status Status `json:"status"`
-	// Digest is that of the manifests; empty if the service has no valid ones.
+	// Digest is the hash of the manifests. It is empty if the service has no valid manifests.
 	Digest string `json:"manifestDigest,omitempty"`
 	Paused bool   `json:"paused,omitempty"`
 	// Service names the folder with the leader's lease, which tells whether the service is still running.

@@ -33,7 +33,7 @@ func waitingFor(codes ...condition.Code) Input {
 }
 
 func haltedWith(code condition.Code, retryID string) Input {
-	in := waitingFor(condition.RollHaltedBefore)
+	in := waitingFor(condition.RollStillHalted)
 	in.Report.Halted = true
 	in.Report.Repairs = []controlplane.Repair{{Advice: repair.Advice{Reason: of(code)}}}
 	in.RetryID = retryID

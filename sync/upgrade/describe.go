@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// targets are the versions and images that a pull request proposes, each with the clusters that get it. They are in a hidden comment
-// of its body, so the Git host is the only record of what was declined.
+// targets maps each version or image that a pull request proposes to the clusters that get it. It is stored in a hidden comment
+// in the pull request's body, so the Git host is the only record of what was declined.
 type targets map[string][]string
 
 var targetsComment = regexp.MustCompile(`<!-- quorate:upgrade (\{.*\}) -->`)
@@ -31,8 +31,9 @@ func targetsOf(changes []Change) targets {
 	return t
 }
 
-// alreadyProposed reports that a pull request had all of the changes, or newer ones. A closed one counts for all clusters of its
-// environment. A merged one counts for its own, so that a revert stands and a new cluster is still upgraded.
+// alreadyProposed reports whether a pull request proposed all of the changes, or newer ones. A closed pull request counts for all
+// clusters of its environment. A merged one counts only for the clusters that it names, so that a revert is respected and a new
+// cluster is still upgraded.
 func alreadyProposed(pr host.OwnPullRequest, changes []Change) bool {
 	var proposed targets
 	if match := targetsComment.FindStringSubmatch(pr.Body); match == nil || json.Unmarshal([]byte(match[1]), &proposed) != nil {
@@ -40,7 +41,7 @@ func alreadyProposed(pr host.OwnPullRequest, changes []Change) bool {
 	}
 	return !slices.ContainsFunc(changes, func(c Change) bool {
 		for value, clusters := range proposed {
-			if isAtMost(c.To, value) && (!pr.Merged || slices.Contains(clusters, c.Cluster)) {
+			if isSameOrOlder(c.To, value) && (!pr.Merged || slices.Contains(clusters, c.Cluster)) {
 				return false
 			}
 		}
@@ -48,18 +49,20 @@ func alreadyProposed(pr host.OwnPullRequest, changes []Change) bool {
 	})
 }
 
-// isAtMost compares two patches of one minor version, or two images.
-func isAtMost(value, other string) bool {
+// isSameOrOlder reports whether value is the same as other or older. Both are versions, or both are images. Versions of different
+// minor releases are not comparable, and give false.
+func isSameOrOlder(value, other string) bool {
 	if minor := semver.MajorMinor(withV(value)); minor != "" {
 		return minor == semver.MajorMinor(withV(other)) && semver.Compare(withV(value), withV(other)) <= 0
 	}
 	return value == other || channel.IsOlderImage(value, other)
 }
 
-// maxRows bounds each list of a description.
+// maxRows bounds each list in a pull request's body and in a commit message.
 const maxRows = 30
 
-func describe(environment, branch string, edits Edits) host.Description {
+// describePullRequest returns the title and the body of the pull request for an environment's edits.
+func describePullRequest(environment, branch string, edits Edits) host.Description {
 	var versions, goals []string
 	var rows [][2]string
 	clusters := map[[2]string][]string{}
@@ -90,7 +93,7 @@ func describe(environment, branch string, edits Edits) host.Description {
 		fmt.Fprintf(&body, "\n**Not included:**\n\n    %s\n", printable.Some(edits.Failed, maxRows, "\n    "))
 	}
 	fmt.Fprintf(&body, "\nQuorate updates this pull request until a user pushes to `%s`. Close it to skip these versions; later environments then wait, too.\n", branch)
-	encoded, _ := json.Marshal(targetsOf(edits.Made)) // a map of strings always can be
+	encoded, _ := json.Marshal(targetsOf(edits.Made)) // a map of strings always encodes
 	fmt.Fprintf(&body, "\n<!-- quorate:upgrade %s -->\n", encoded)
 	name := cmp.Or(printable.Shorten(printable.Line(environment), 60), "clusters")
 	return host.Description{Title: fmt.Sprintf("Upgrade %s to %s", name, strings.Join(goals, " and ")), Body: body.String()}

@@ -17,32 +17,34 @@ import (
 	"github.com/quorate/quorate/sync/git/manifests"
 )
 
-// An Editor changes versions and images in the files of a repository, and no other byte.
+// An Editor changes versions and images in the files of a repository, and leaves every other byte as it is.
 //
-// It does not trace where a value comes from, which may be an anchor, a values file or a template. It replaces one occurrence of the
-// old text, reads all clusters that use the file again, and keeps the replacement only if it had the wanted effect.
+// It does not trace where a value comes from, which may be a YAML anchor, a values file or a template. Instead it replaces one
+// occurrence of the old text, rereads all clusters that use the file, and keeps the replacement only if it had the intended
+// effect.
 type Editor struct {
 	Listing gitrepo.Listing
 	Reader  *manifests.Reader
-	// Store is the state store of clusters whose manifests name none.
+	// Store is the default state store, for clusters whose manifests name none.
 	Store string
-	// Partial says that there may be clusters which the listing lacks. No template input outside a cluster's folder is edited then.
+	// Partial is set if the listing may lack some clusters. Template inputs outside a cluster's folder are then not edited.
 	Partial bool
 }
 
 // Edits are the outcome of [Editor.Edit].
 type Edits struct {
-	// Files have the new contents, by their paths in the listing.
+	// Files are the new contents of the edited files, by their paths in the listing.
 	Files  map[string][]byte
 	Made   []Change
 	Failed []Note
-	// Digests are those of the changed clusters, after the edits.
+	// Digests are the manifest digests of the changed clusters, after the edits.
 	Digests []string
 }
 
-// Edit makes as many of the changes of [Recommend] as it can. A cluster whose version cannot be changed keeps its images, too.
+// Edit makes as many of the changes from [Recommend] as it can. If a cluster's version cannot be changed, its images are not
+// changed either.
 func (e Editor) Edit(changes []Change) Edits {
-	s := session{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
+	s := editSession{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
 	byFile := map[string]gitrepo.Unit{}
 	for _, u := range e.Listing.Units {
 		for _, f := range u.Files {
@@ -64,21 +66,26 @@ func (e Editor) Edit(changes []Change) Edits {
 		if s.wanted[c.Field] == "" {
 			continue
 		}
-		if err := s.apply(c); err == nil {
+		err := s.applyChange(c)
+		if err == nil {
 			out.Made = append(out.Made, c)
 			changed[c.Cluster] = true
-		} else if out.Failed = append(out.Failed, Note{c.Field, fmt.Sprintf("cannot change it to %s: %v", c.To, err)}); c.InstanceGroup == "" {
+			continue
+		}
+		out.Failed = append(out.Failed, Note{c.Field, fmt.Sprintf("cannot change it to %s: %v", c.To, err)})
+		if c.InstanceGroup == "" { // the version failed, so skip the cluster's images
 			maps.DeleteFunc(s.wanted, func(f Field, _ string) bool { return f.Cluster == c.Cluster })
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(changed)) {
-		for _, c := range s.read(s.units[name], s.files).Clusters {
+		for _, c := range s.parseUnit(s.units[name], s.files).Clusters {
 			out.Digests = append(out.Digests, c.Digest)
 		}
 	}
 	return out
 }
 
+// localName returns the name by which manifests and messages refer to a path of the listing.
 func (e Editor) localName(path string) string {
 	if e.Listing.LocalName == nil {
 		return path
@@ -86,33 +93,35 @@ func (e Editor) localName(path string) string {
 	return e.Listing.LocalName(path)
 }
 
-// A session is one call of [Editor.Edit].
-type session struct {
+// An editSession is the state of one call of [Editor.Edit].
+type editSession struct {
 	Editor
 	files  map[string][]byte // as edited so far
 	wanted map[Field]string
 	units  map[string]gitrepo.Unit // by cluster
 }
 
-func (s session) apply(c Change) error {
+// applyChange tries each occurrence of the old value in the cluster's files. It keeps the first replacement that makes the change
+// and has no unwanted effect. If there is none, the error says why.
+func (s editSession) applyChange(c Change) error {
 	unit := s.units[c.Cluster]
-	if fieldsOf(s.read(unit, s.files))[c.Field] == c.To {
-		return nil // it shares the value with an earlier change
+	if fieldValues(s.parseUnit(unit, s.files))[c.Field] == c.To {
+		return nil // an earlier change has already edited a shared value
 	}
 	var refused, invalid error
-	for _, file := range sourcesOf(withFiles(unit, s.files)) {
-		for data := range replacements(file.Data, c) {
+	for _, file := range sourceFiles(withFiles(unit, s.files)) {
+		for data := range candidateEdits(file.Data, c) {
 			trial := maps.Clone(s.files)
 			trial[file.Path] = data
-			after := s.read(unit, trial)
+			after := s.parseUnit(unit, trial)
 			if problems := after.Errors(); len(problems) > 0 {
 				invalid = cmp.Or(invalid, errors.New(problems[0].String()))
 				continue
 			}
-			if fieldsOf(after)[c.Field] != c.To {
+			if fieldValues(after)[c.Field] != c.To {
 				continue
 			}
-			err := s.checkOthers(unit, file.Path, trial)
+			err := s.checkSideEffects(unit, file.Path, trial)
 			if err == nil {
 				s.files[file.Path] = data
 				return nil
@@ -123,40 +132,42 @@ func (s session) apply(c Change) error {
 	return cmp.Or(refused, invalid, fmt.Errorf("no file of the cluster sets it with the text %s; write the whole value in one place", strings.TrimPrefix(c.From, "v")))
 }
 
-// checkOthers refuses an edit of a file that changes a cluster, a version or an image that is not to change.
-func (s session) checkOthers(edited gitrepo.Unit, path string, trial map[string][]byte) error {
+// checkSideEffects returns an error if the trial edit of the file at path also changes a cluster, a version or an image that must
+// stay as it is.
+func (s editSession) checkSideEffects(edited gitrepo.Unit, path string, trial map[string][]byte) error {
 	name := s.localName(path)
-	if s.Partial && edited.Template != nil && edited.Path != "." && !strings.HasPrefix(path, edited.Path+"/") {
+	isOutsideUnit := edited.Path != "." && !strings.HasPrefix(path, edited.Path+"/")
+	if s.Partial && edited.Template != nil && isOutsideUnit {
 		return fmt.Errorf("it is set in %s, and outside a Git working copy it is unknown which other clusters use that file", name)
 	}
 	for _, u := range s.Listing.Units {
-		if !slices.ContainsFunc(sourcesOf(u), func(f templates.File) bool { return f.Path == path }) {
+		if !slices.ContainsFunc(sourceFiles(u), func(f templates.File) bool { return f.Path == path }) {
 			continue
 		}
-		before := s.read(u, s.files)
-		after := s.read(u, trial)
+		before := s.parseUnit(u, s.files)
+		after := s.parseUnit(u, trial)
 		if problems := slices.Concat(before.Errors(), after.Errors()); len(problems) > 0 {
 			return fmt.Errorf("it is set in %s, which %s uses, too, and there it cannot be checked: %s", name, u.Path, problems[0])
 		}
-		if other := s.findUnwanted(before, after); other != "" {
+		if other := s.findUnwantedChange(before, after); other != "" {
 			return fmt.Errorf("it is set in %s, where it would also change %s; give each its own value, such as in the cluster's own values file", name, other)
 		}
 	}
 	return nil
 }
 
-// findUnwanted names the first thing that differs and should not. A template may use a version in further fields of a cluster
-// that is upgraded.
-func (s session) findUnwanted(before, after manifests.Unit) string {
-	was := fieldsOf(before)
-	is := fieldsOf(after)
-	fields := slices.SortedFunc(maps.Keys(was), func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
+// findUnwantedChange names the first cluster or instance group that differs between before and after although it should not. It
+// returns "" if there is none. Other fields of an upgraded cluster may change, because a template may use the version in them.
+func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
+	oldValues := fieldValues(before)
+	newValues := fieldValues(after)
+	fields := slices.SortedFunc(maps.Keys(oldValues), func(a, b Field) int { return strings.Compare(a.String(), b.String()) })
 	for _, c := range before.Clusters {
 		upgraded := false
 		for _, f := range fields {
 			switch {
-			case f.Cluster != c.Name || was[f] == is[f]:
-			case s.wanted[f] == is[f] && is[f] != "":
+			case f.Cluster != c.Name || oldValues[f] == newValues[f]:
+			case s.wanted[f] == newValues[f] && newValues[f] != "":
 				upgraded = true
 			case f.InstanceGroup == "":
 				return c.Name
@@ -171,11 +182,13 @@ func (s session) findUnwanted(before, after manifests.Unit) string {
 	return ""
 }
 
-func (s session) read(u gitrepo.Unit, files map[string][]byte) manifests.Unit {
+// parseUnit parses a unit with the given files in place of its own.
+func (s editSession) parseUnit(u gitrepo.Unit, files map[string][]byte) manifests.Unit {
 	return s.Reader.Read(gitrepo.Listing{Units: []gitrepo.Unit{withFiles(u, files)}, LocalName: s.Listing.LocalName}, s.Store)[u.Path]
 }
 
-func fieldsOf(u manifests.Unit) map[Field]string {
+// fieldValues returns the Kubernetes version of each cluster of a unit, and the image of each instance group.
+func fieldValues(u manifests.Unit) map[Field]string {
 	fields := map[Field]string{}
 	for _, c := range u.Clusters {
 		fields[Field{Cluster: c.Name}] = c.KubernetesVersion
@@ -186,24 +199,26 @@ func fieldsOf(u manifests.Unit) map[Field]string {
 	return fields
 }
 
-// sourcesOf lists the files that a unit is made from, with the likeliest place of a value first.
-func sourcesOf(u gitrepo.Unit) (files []templates.File) {
+// sourceFiles lists the files that a unit is made from. The files that are most likely to set a value come first.
+func sourceFiles(u gitrepo.Unit) (files []templates.File) {
 	for _, f := range u.Files {
 		files = append(files, templates.File{Path: f.Path, Data: f.Data})
 	}
 	if in := u.Template; in != nil {
 		values := slices.Clone(in.Values)
-		slices.Reverse(values) // the last one wins
+		slices.Reverse(values) // the last values file takes precedence
 		return slices.Concat(values, files, in.Templates, in.Snippets)
 	}
 	return files
 }
 
-// withFiles returns a copy of the unit with some files replaced, and with another hash if any is: the reader caches by it.
+// withFiles returns a copy of the unit with some files replaced. Each replacement changes the unit's hash, because the reader
+// caches units by their hash.
 func withFiles(u gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 	replace := func(path string, data *[]byte) {
 		if edited, found := files[path]; found {
-			*data, u.TreeHash = edited, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s\n%s", u.TreeHash, path, edited)))
+			*data = edited
+			u.TreeHash = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%s %s\n%s", u.TreeHash, path, edited)))
 		}
 	}
 	u.Files = slices.Clone(u.Files)
@@ -222,9 +237,10 @@ func withFiles(u gitrepo.Unit, files map[string][]byte) gitrepo.Unit {
 	return u
 }
 
-// replacements yields the text with one occurrence of the old value replaced. A template may add the v of a version, and all of an
-// image's name but its build date.
-func replacements(text []byte, c Change) iter.Seq[[]byte] {
+// candidateEdits yields one copy of text for each occurrence of the old value, with that occurrence replaced. It searches for a
+// version without its "v", and for only the build date of an image if the rest of its name stays the same, because a template may
+// add those parts.
+func candidateEdits(text []byte, c Change) iter.Seq[[]byte] {
 	from := strings.TrimPrefix(c.From, "v")
 	to := strings.TrimPrefix(c.To, "v")
 	if c.InstanceGroup != "" {
@@ -238,7 +254,11 @@ func replacements(text []byte, c Change) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for at := 0; from != ""; at += len(from) {
 			offset := bytes.Index(text[at:], []byte(from))
-			if at += offset; offset < 0 || !yield(slices.Concat(text[:at], []byte(to), text[at+len(from):])) {
+			if offset < 0 {
+				return
+			}
+			at += offset
+			if !yield(slices.Concat(text[:at], []byte(to), text[at+len(from):])) {
 				return
 			}
 		}

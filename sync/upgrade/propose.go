@@ -22,23 +22,24 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// A Proposer opens and updates the upgrade pull requests of one repository. It keeps nothing between two runs.
+// A Proposer opens and updates the upgrade pull requests of one repository. It keeps no state between runs.
 type Proposer struct {
 	Host host.Host
-	// Mirror must not be the one that commits are applied from: users' branches are fetched into it.
+	// Mirror must not be the mirror that commits are applied from, because users' branches are fetched into it.
 	Mirror *gitrepo.Repo
-	// Branch is the one that is applied.
+	// Branch is the branch that the service applies, and the base of the pull requests.
 	Branch    string
 	Reader    *manifests.Reader
 	Channels  channel.Fetch
 	Approvals *approval.Store
 	// Head returns the commit that is applied, and its rules. The commit is empty before the first poll.
 	Head func() (commit string, r rules.Rules)
-	// Order says whether the environments before that of a manifest have applied the head, and have soaked.
+	// Order decides whether the environments before that of the manifest at path have applied the head and completed their soak
+	// time.
 	Order func(path string) rules.Verdict
-	// IsSettled reports that a cluster has applied the head, and has been healthy with it.
+	// IsSettled reports whether a cluster has applied the head and has been healthy with it.
 	IsSettled func(cluster string) bool
-	// Leads is called before each write to the Git host.
+	// Leads reports whether this service is still the leader. It is called before each write to the Git host.
 	Leads func(context.Context) bool
 	Log   *slog.Logger
 }
@@ -51,11 +52,12 @@ var (
 	errBehind  = errors.New("the branch has a commit that the service has not read yet")
 )
 
-// Run follows upgrades.schedule until ctx ends. What fails is tried again at the next scheduled time.
+// Run proposes upgrades at the times that upgrades.schedule names, until ctx ends. A failed run is repeated at the next scheduled
+// time. A run that found an unread commit on the branch is repeated as soon as the head has moved.
 func (p *Proposer) Run(ctx context.Context) {
 	tick := time.Tick(time.Second) // the schedule can change with any commit
-	var schedule, behind string
-	for checked := time.Now(); ; {
+	var schedule, staleHead string
+	for lastChecked := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -66,25 +68,27 @@ func (p *Proposer) Run(ctx context.Context) {
 			continue
 		}
 		now := time.Now()
-		due := book.Upgrades.IsDue(checked, now)
-		if due || book.Upgrades.Text != schedule { // a new schedule does not make up for its past
-			checked = now
+		due := book.Upgrades.IsDue(lastChecked, now)
+		if due || book.Upgrades.Text != schedule { // a new schedule does not catch up on earlier times
+			lastChecked = now
 			schedule = book.Upgrades.Text
 		}
-		if retry := behind != "" && behind != commit && schedule != ""; !due && !retry || !p.Leads(ctx) {
+		retry := staleHead != "" && staleHead != commit && schedule != ""
+		shouldRun := due || retry
+		if !shouldRun || !p.Leads(ctx) {
 			continue
 		}
-		behind = ""
+		staleHead = ""
 		if err := p.ProposeAll(ctx, commit, book); errors.Is(err, errBehind) {
-			behind = commit
+			staleHead = commit
 		} else if err != nil && ctx.Err() == nil {
 			p.Log.Error("cannot propose upgrades", "error", err)
 		}
 	}
 }
 
-// A run is one call of [Proposer.ProposeAll].
-type run struct {
+// A proposalRun is the state of one call of [Proposer.ProposeAll].
+type proposalRun struct {
 	*Proposer
 	author host.Author
 	editor Editor
@@ -92,16 +96,17 @@ type run struct {
 	commit string
 }
 
-// ProposeAll gives a pull request to each environment whose earlier ones need no upgrade and are healthy.
+// ProposeAll opens or updates a pull request for each environment that needs an upgrade, provided that the environments before it
+// need none and are healthy.
 func (p *Proposer) ProposeAll(ctx context.Context, commit string, book rules.Rules) (err error) {
 	defer condition.Recover(&err)
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	r := run{Proposer: p, commit: commit, editor: Editor{Reader: p.Reader, Store: book.StateStore}}
+	r := proposalRun{Proposer: p, commit: commit, editor: Editor{Reader: p.Reader, Store: book.StateStore}}
 	if r.author, _ = p.Host.(host.Author); r.author == nil {
 		return errors.New("quorate.yaml has upgrades, and plain Git has no pull requests; give --host and a token, or run quorate upgrade yourself")
 	}
-	// After a merge that the service has not read, it would propose the merged upgrade again.
+	// If the service has not read the latest merge yet, it would propose the merged upgrade again.
 	if tip, err := p.Mirror.Fetch(ctx, "refs/heads/"+p.Branch); err != nil || tip != commit {
 		return cmp.Or(err, errBehind)
 	}
@@ -118,15 +123,17 @@ func (p *Proposer) ProposeAll(ctx context.Context, commit string, book rules.Rul
 	return r.proposeInOrder(ctx, all, book)
 }
 
-func (r run) proposeInOrder(ctx context.Context, all []desired.Cluster, book rules.Rules) (err error) {
-	behind := map[string]bool{}
+// proposeInOrder handles the environments in order, and then the clusters that are in no environment. An environment waits while
+// one that it comes after is not fully upgraded.
+func (r proposalRun) proposeInOrder(ctx context.Context, all []desired.Cluster, book rules.Rules) (err error) {
+	notUpgraded := map[string]bool{}
 	for _, env := range append(slices.Clone(book.Environments), rules.Environment{}) {
 		clusters := slices.DeleteFunc(slices.Clone(all), func(c desired.Cluster) bool { return book.Of(c.File).Name != env.Name })
-		waitsFor := slices.IndexFunc(env.After, func(name string) bool { return behind[name] })
+		waitsFor := slices.IndexFunc(env.After, func(name string) bool { return notUpgraded[name] })
 		recommended := Recommend(ctx, r.Channels, clusters, "")
-		behind[env.Name] = waitsFor >= 0 || len(recommended.Changes)+len(recommended.Failed) > 0
+		notUpgraded[env.Name] = waitsFor >= 0 || len(recommended.Changes)+len(recommended.Failed) > 0
 		switch {
-		case len(recommended.Failed) > 0: // without these clusters, an open pull request would lose their changes
+		case len(recommended.Failed) > 0: // updating an open pull request would drop the changes of the failed clusters
 			err = errors.Join(err, errors.New(recommended.Failed[0].String()))
 		case len(recommended.Changes) == 0:
 			if len(clusters) > 0 {
@@ -137,7 +144,7 @@ func (r run) proposeInOrder(ctx context.Context, all []desired.Cluster, book rul
 		case r.Order(clusters[0].File).Answer != rules.Proceed:
 			r.Log.Info("upgrade waits", "environment", env.Name, "reason", r.Order(clusters[0].File).Reason.String())
 		default:
-			err = errors.Join(err, r.propose(ctx, env.Name, clusters, recommended.Changes))
+			err = errors.Join(err, r.proposeEnvironment(ctx, env.Name, clusters, recommended.Changes))
 		}
 	}
 	return err
@@ -145,21 +152,26 @@ func (r run) proposeInOrder(ctx context.Context, all []desired.Cluster, book rul
 
 var notInBranchName = regexp.MustCompile(`[^a-z0-9-]`)
 
-// branchOf has a suffix where two environments, or two services on one repository, could otherwise share a branch.
-func (r run) branchOf(environment string) string {
+// branchName returns the name of an environment's upgrade branch. It gets a hash as a suffix if two environments, or two services
+// on one repository, could otherwise share a branch.
+func (r proposalRun) branchName(environment string) string {
 	plain := notInBranchName.ReplaceAllString(environment, "-")
 	name := "quorate/upgrade"
 	if environment != "" {
 		name += fmt.Sprintf("-%.60s", plain)
 	}
-	if plain != environment || len(plain) > 60 || r.Branch != "main" || cmp.Or(r.Reader.Path, ".") != "." {
+	nameWasAltered := plain != environment || len(plain) > 60
+	isDefaultSource := r.Branch == "main" && cmp.Or(r.Reader.Path, ".") == "."
+	if nameWasAltered || !isDefaultSource {
 		name += fmt.Sprintf("-%.3x", sha256.Sum256(fmt.Appendf(nil, "%q", []string{environment, r.Branch, r.Reader.Path})))
 	}
 	return name
 }
 
-func (r run) propose(ctx context.Context, environment string, clusters []desired.Cluster, changes []Change) error {
-	name := r.branchOf(environment)
+// proposeEnvironment opens or updates the pull request with the changes of one environment. It does nothing if the same upgrade
+// was proposed before, or if the pull request is up to date. It never overwrites a user's commits.
+func (r proposalRun) proposeEnvironment(ctx context.Context, environment string, clusters []desired.Cluster, changes []Change) error {
+	name := r.branchName(environment)
 	log := r.Log.With("environment", environment, "branch", name)
 	edits := r.editor.Edit(changes)
 	for _, failed := range edits.Failed {
@@ -181,7 +193,7 @@ func (r run) propose(ctx context.Context, environment string, clusters []desired
 		log.Info("upgrade waits", "reason", "the clusters of this environment have not applied their last change yet, or are not healthy")
 		return nil
 	}
-	if pr.Open && r.Approvals.UpgradePullRequest(pr.Number).Number == 0 { // the service stopped before it could record it
+	if pr.Open && r.Approvals.UpgradePullRequest(pr.Number).Number == 0 { // the service stopped before it could record the pull request
 		if err := r.Approvals.SaveUpgradePullRequest(approval.UpgradePullRequest{Number: pr.Number}); err != nil {
 			return err
 		}
@@ -190,25 +202,25 @@ func (r run) propose(ctx context.Context, environment string, clusters []desired
 	if err != nil {
 		return err
 	}
-	text := describe(environment, name, edits)
+	text := describePullRequest(environment, name, edits)
 	switch {
 	case pr.Open && branch.Merged: // the host is in the middle of the merge
 		return nil
 	case !branch.Replaceable && !r.wasMerged(ctx, pr, branch):
 		log.Warn("upgrade branch has commits of a user, and is left alone; merge or delete it", "pull", pr.Number)
 		return r.reportUserCommits(ctx, pr, name, edits.Made)
-	case pr.Open && r.isCurrent(pr, branch, edits) && pr.Equal(text):
+	case pr.Open && r.branchHasEdits(pr, branch, edits) && pr.Equal(text):
 		return nil
 	}
-	number, err := r.publish(ctx, pr, name, branch, edits, text)
+	number, err := r.pushAndOpen(ctx, pr, name, branch, edits, text)
 	if err == nil {
 		log.Info("upgrade proposed", "pull", number, "title", text.Title)
 	}
 	return err
 }
 
-// wasMerged reports that all commits of the branch came in by a pull request, although a squash or a rebase has rewritten them.
-func (r run) wasMerged(ctx context.Context, pr host.OwnPullRequest, branch gitrepo.Branch) bool {
+// wasMerged reports whether all commits of the branch were merged by the pull request, even if a squash or a rebase rewrote them.
+func (r proposalRun) wasMerged(ctx context.Context, pr host.OwnPullRequest, branch gitrepo.Branch) bool {
 	if !pr.Merged {
 		return false
 	}
@@ -216,8 +228,9 @@ func (r run) wasMerged(ctx context.Context, pr host.OwnPullRequest, branch gitre
 	return err == nil && merged == branch.Tip
 }
 
-// isCurrent reports that the branch has the edits. It is not rebased for other commits: a push makes approvals stale.
-func (r run) isCurrent(pr host.OwnPullRequest, branch gitrepo.Branch, edits Edits) bool {
+// branchHasEdits reports whether the branch already has exactly these edits. Unrelated commits on the base branch do not count:
+// the branch is not rebased for them, because a push makes approvals stale.
+func (r proposalRun) branchHasEdits(pr host.OwnPullRequest, branch gitrepo.Branch, edits Edits) bool {
 	pushed := r.Approvals.UpgradePullRequest(pr.Number)
 	if branch.Tip == "" || pushed.Head != branch.Tip || !slices.Equal(pushed.Manifests, edits.Digests) {
 		return false
@@ -230,13 +243,14 @@ func (r run) isCurrent(pr host.OwnPullRequest, branch gitrepo.Branch, edits Edit
 	return true
 }
 
-// publish brings the branch and the pull request up to date, and returns the number of the pull request.
-func (r run) publish(ctx context.Context, pr host.OwnPullRequest, name string, branch gitrepo.Branch, edits Edits, text host.Description) (_ int, err error) {
+// pushAndOpen pushes the edits to the branch if needed, and opens or updates the pull request. It returns the number of the pull
+// request.
+func (r proposalRun) pushAndOpen(ctx context.Context, pr host.OwnPullRequest, name string, branch gitrepo.Branch, edits Edits, text host.Description) (_ int, err error) {
 	record := approval.UpgradePullRequest{Number: pr.Number, Head: branch.Tip, Manifests: edits.Digests}
 	if !r.Leads(ctx) {
 		return 0, errDeposed
 	}
-	if !pr.Open || !r.isCurrent(pr, branch, edits) {
+	if !pr.Open || !r.branchHasEdits(pr, branch, edits) {
 		commit := gitrepo.NewCommit{Parent: r.commit, Message: commitMessage(text.Title, edits.Made), Files: edits.Files}
 		if record.Head, err = r.Mirror.PushBranch(ctx, name, branch.Tip, commit); err != nil {
 			return 0, err
@@ -256,8 +270,8 @@ func (r run) publish(ctx context.Context, pr host.OwnPullRequest, name string, b
 	return record.Number, r.Approvals.SaveUpgradePullRequest(record)
 }
 
-// reportUserCommits says on the pull request why it is not updated.
-func (r run) reportUserCommits(ctx context.Context, pr host.OwnPullRequest, branch string, changes []Change) error {
+// reportUserCommits explains in a comment that the pull request is no longer updated, because a user has pushed to its branch.
+func (r proposalRun) reportUserCommits(ctx context.Context, pr host.OwnPullRequest, branch string, changes []Change) error {
 	if pr.Number == 0 || !r.Leads(ctx) {
 		return nil
 	}
@@ -271,17 +285,20 @@ func (r run) reportUserCommits(ctx context.Context, pr host.OwnPullRequest, bran
 	return r.Host.Keep(ctx, pr.Number, host.StickyComment{Name: "upgrade", Body: body})
 }
 
-// closeObsolete closes the pull request of an environment that needs no upgrade any more. The new body proposes nothing, so this
-// does not count as declined.
-func (r run) closeObsolete(ctx context.Context, environment string) error {
-	name := r.branchOf(environment)
+// closeObsolete closes the pull request of an environment that no longer needs an upgrade. It replaces the body with one that
+// proposes nothing, so that the upgrade does not count as declined.
+func (r proposalRun) closeObsolete(ctx context.Context, environment string) error {
+	name := r.branchName(environment)
 	pr, err := r.author.FindPullRequest(ctx, r.Branch, name)
 	if err != nil || !pr.Open {
 		return err
 	}
 	branch, err := r.Mirror.FetchBranch(ctx, name, r.commit)
-	if err != nil || !branch.Replaceable || branch.Merged || !r.Leads(ctx) {
+	if err != nil {
 		return err
+	}
+	if !branch.Replaceable || branch.Merged || !r.Leads(ctx) {
+		return nil
 	}
 	r.Log.Info("upgrade is obsolete", "environment", environment, "pull", pr.Number)
 	body := fmt.Sprintf("The clusters have what kops's channel recommends, so `%s` is no longer needed.", name)

@@ -1,7 +1,8 @@
-// Package upgrade answers one question: which edits take clusters to the Kubernetes version and the images that kops recommends?
+// Package upgrade edits manifests to take clusters to the Kubernetes version and the images that kops recommends.
 //
-// [Recommend] compares clusters with their channels, and [Editor.Edit] makes the changes in the text of their files; quorate upgrade
-// is these two. A [Proposer] turns the edits into pull requests. See docs/adr/0039-upgrades-arrive-as-pull-requests.md.
+// [Recommend] compares clusters with their channels, and [Editor.Edit] makes the changes in the text of their files. The command
+// quorate upgrade calls these two. A [Proposer] turns the edits into pull requests. See
+// docs/adr/0039-upgrades-arrive-as-pull-requests.md.
 package upgrade
 
 import (
@@ -43,7 +44,7 @@ type Change struct {
 
 func (c Change) String() string { return fmt.Sprintf("%s %s → %s", c.Field, c.From, c.To) }
 
-// A Note says why a field stays as it is.
+// A Note says why a field is not changed.
 type Note struct {
 	Field
 	Reason string `json:"reason"`
@@ -51,20 +52,21 @@ type Note struct {
 
 func (n Note) String() string { return fmt.Sprintf("%s: %s", n.Field, n.Reason) }
 
-// A Recommendation has the changes of each cluster with its version first.
+// A Recommendation is the result of [Recommend]. For each cluster, the change of version comes before the changes of images.
 type Recommendation struct {
 	Changes []Change
-	// Skipped are left alone on purpose. Failed could not be compared with the channel, or were asked to go to an older version.
+	// Skipped are the fields that are left unchanged on purpose. Failed are the clusters that could not be compared with their
+	// channel, or cannot go to the requested version.
 	Skipped, Failed []Note
 }
 
 var (
 	targetVersion = regexp.MustCompile(`^v?1\.\d+(\.\d+(-[0-9a-z.]+)?)?$`)
-	// imageName keeps a channel from putting anything else into a manifest or a pull request.
+	// imageName matches valid image names. It keeps a channel from injecting other text into a manifest or a pull request.
 	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
 )
 
-// CheckVersion accepts what [Recommend] takes as a version.
+// CheckVersion returns an error unless version is a valid argument for [Recommend].
 func CheckVersion(version string) error {
 	if version != "" && (!targetVersion.MatchString(version) || !semver.IsValid(withV(version))) {
 		return fmt.Errorf("%q is not a Kubernetes version; write one such as 1.35.4, or 1.35 for the patch that the channel recommends", version)
@@ -92,7 +94,7 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 		}
 		err := l.err
 		if err == nil {
-			err = r.add(c, l.Channel, version)
+			err = r.addCluster(c, l.Channel, version)
 		}
 		if err != nil {
 			r.Failed = append(r.Failed, Note{Field{Cluster: c.Name}, err.Error()})
@@ -101,7 +103,8 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 	return r
 }
 
-func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version string) error {
+// addCluster adds the changes that take a cluster to version and to the channel's images for it. For version, see [Recommend].
+func (r *Recommendation) addCluster(c desired.Cluster, ch channel.Channel, version string) error {
 	field := Field{Cluster: c.Name}
 	current := c.KubernetesVersion
 	target := version
@@ -123,7 +126,8 @@ func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version stri
 		r.Skipped = append(r.Skipped, Note{field, "its channel recommends no patch of " + strings.TrimPrefix(semver.MajorMinor(withV(current)), "v")})
 		target = current
 	case order > 0:
-		if target = strings.TrimPrefix(target, "v"); strings.HasPrefix(current, "v") {
+		target = strings.TrimPrefix(target, "v")
+		if strings.HasPrefix(current, "v") { // keep the manifest's spelling
 			target = withV(target)
 		}
 		r.Changes = append(r.Changes, Change{field, current, target, c.File})
@@ -138,6 +142,8 @@ func (r *Recommendation) add(c desired.Cluster, ch channel.Channel, version stri
 	return nil
 }
 
+// addImage adds the change of an instance group's image to the recommended one. It leaves custom images, unset images and newer
+// images unchanged.
 func (r *Recommendation) addImage(c desired.Cluster, g desired.WrittenImage, recommended string, ch channel.Channel) {
 	field := Field{c.Name, g.InstanceGroup}
 	current := g.Image

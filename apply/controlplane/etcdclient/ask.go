@@ -19,9 +19,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// answer is what one member said of itself and its cluster in one round.
-type answer struct {
-	err      error // it said nothing
+// memberStatus is what one member reported about itself and its cluster in one round.
+type memberStatus struct {
+	err      error // set if it did not answer
 	id       uint64
 	cluster  uint64
 	leader   uint64
@@ -31,21 +31,21 @@ type answer struct {
 	size     Size
 	revision int64
 	version  string
-	members  []listed
+	members  []memberEntry
 }
 
-// listed is one entry of the member list.
-type listed struct {
+// memberEntry is one entry of the member list.
+type memberEntry struct {
 	id      uint64
 	name    string // empty until it has started
 	peer    string // URL
 	learner bool
 }
 
-// round is one answer of every member that has an address, by name.
-type round map[string]answer
+// round holds the status of every member that has an address, by member name.
+type round map[string]memberStatus
 
-// alarms are the alarms raised, by member id, or why they are unknown.
+// alarms holds the raised alarms of a cluster by member ID, or the error from listing them.
 type alarms struct {
 	err      error
 	byMember map[uint64]string // all but NOSPACE
@@ -54,15 +54,16 @@ type alarms struct {
 
 // session holds a connection to every member of one cluster that can be reached.
 type session struct {
-	cluster Cluster
-	prober  Prober
-	conns   []net.Conn
-	clients map[string]*clientv3.Client
-	broken  map[string]error // of the members that cannot
+	cluster       Cluster
+	prober        Prober
+	conns         []net.Conn
+	clients       map[string]*clientv3.Client
+	connectErrors map[string]error // by name, for the members that cannot be reached
 }
 
+// connect dials all members that have an address, concurrently. The caller must close the session.
 func (p Prober) connect(ctx context.Context, c Cluster) *session {
-	s := &session{cluster: c, prober: p, clients: map[string]*clientv3.Client{}, broken: map[string]error{}}
+	s := &session{cluster: c, prober: p, clients: map[string]*clientv3.Client{}, connectErrors: map[string]error{}}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, m := range c.Members {
@@ -70,49 +71,51 @@ func (p Prober) connect(ctx context.Context, c Cluster) *session {
 			continue
 		}
 		wg.Go(func() {
-			conn, err := p.reach(ctx, c, m)
+			conn, err := p.dialMember(ctx, c, m)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				s.broken[m.Name] = err
+				s.connectErrors[m.Name] = err
 				return
 			}
 			s.conns = append(s.conns, conn)
-			if s.clients[m.Name], err = p.client(m, conn); err != nil {
-				s.broken[m.Name] = err
+			if s.clients[m.Name], err = p.newClient(m, conn); err != nil {
+				s.connectErrors[m.Name] = err
 				delete(s.clients, m.Name)
 			}
 		})
 	}
 	wg.Wait()
 	if len(s.clients) == 0 && p.Forward == nil {
-		s.adviseRoute()
+		s.addRouteHint()
 	}
 	return s
 }
 
-// adviseRoute says what may be missing where no instance answered at all.
-func (s *session) adviseRoute() {
-	for name, err := range s.broken {
-		if !refuses(err) {
-			s.broken[name] = fmt.Errorf("%w; %w", err, errNoRoute)
+// addRouteHint adds advice on network access to the connection errors. It is for when no member could be reached. A refused
+// connection gets no hint, because it shows that there is a route.
+func (s *session) addRouteHint() {
+	for name, err := range s.connectErrors {
+		if !isConnectionRefused(err) {
+			s.connectErrors[name] = fmt.Errorf("%w; %w", err, errNoRoute)
 		}
 	}
 }
 
-func (p Prober) client(m Member, conn net.Conn) (_ *clientv3.Client, err error) {
+// newClient returns an etcd client that uses only conn, and whose writes are checked by the prober's Guard.
+func (p Prober) newClient(m Member, conn net.Conn) (_ *clientv3.Client, err error) {
 	defer condition.Recover(&err)
-	fence := &fenced{Conn: conn}
+	fence := &fencedConn{Conn: conn}
 	return clientv3.New(clientv3.Config{
 		Endpoints:       []string{"http://" + m.Address.String()}, // the connection has its TLS already
-		Logger:          zap.NewNop(),                             // what goes wrong is in the answers
-		MaxUnaryRetries: 1,                                        // attempts, in truth
-		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(fence.guard(p.Guard), failFast), grpc.WithContextDialer(once(fence))},
+		Logger:          zap.NewNop(),                             // errors are returned instead
+		MaxUnaryRetries: 1,                                        // counts attempts, so this means no retry
+		DialOptions:     []grpc.DialOption{grpc.WithChainUnaryInterceptor(fence.interceptor(p.Guard), failFast), grpc.WithContextDialer(singleUseDialer(fence))},
 	})
 }
 
-// failFast takes back that etcd's client waits for a connection until its time is over: a member that
-// refuses one has answered, and says why in its error.
+// failFast turns off gRPC's wait-for-ready, which the etcd client turns on. A call to a member that refuses the connection then
+// fails at once with the real error, instead of timing out.
 func failFast(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	return invoke(ctx, method, req, reply, cc, append(opts, grpc.WaitForReady(false))...)
 }
@@ -126,88 +129,89 @@ func (s *session) close() {
 	}
 }
 
-// round asks every member at the same time.
-func (s *session) round(ctx context.Context) round {
+// probeAll probes all members concurrently. A member that could not be reached gets its connection error.
+func (s *session) probeAll(ctx context.Context) round {
 	var mu sync.Mutex
 	answers := round{}
-	for name, err := range s.broken {
-		answers[name] = answer{err: err}
+	for name, err := range s.connectErrors {
+		answers[name] = memberStatus{err: err}
 	}
 	var wg sync.WaitGroup
 	for name, c := range s.clients {
 		wg.Go(func() {
-			a := s.hear(ctx, name, c)
+			a := s.probeMember(ctx, name, c)
 			mu.Lock()
 			defer mu.Unlock()
 			answers[name] = a
 		})
 	}
 	wg.Wait()
-	answers.name(s.cluster)
+	answers.normalizeNames(s.cluster)
 	return answers
 }
 
-// hear asks a member, and finds out whether it is silent for want of a certificate.
-func (s *session) hear(ctx context.Context, name string, c *clientv3.Client) (a answer) {
+// probeMember reads the status of a member. If that fails because the member requires TLS and the prober has no certificate, the
+// error is errNoKey.
+func (s *session) probeMember(ctx context.Context, name string, c *clientv3.Client) (a memberStatus) {
 	defer condition.Recover(&a.err)
-	if a = s.ask(ctx, c); a.err != nil && s.prober.TLS == nil && s.prober.wantsTLS(ctx, s.cluster.member(name)) {
+	if a = s.readMemberStatus(ctx, c); a.err != nil && s.prober.TLS == nil && s.prober.requiresTLS(ctx, s.cluster.findMember(name)) {
 		a.err = errNoKey
 	}
 	return a
 }
 
-// ask wants to know the member list that a majority agrees on now, and the member's own state. The list comes
-// first: a member that was removed cannot give it, and etcd panics when it is asked for the state of such a
-// one before it has stopped. A learner is not allowed to give it.
-func (s *session) ask(ctx context.Context, c *clientv3.Client) answer {
-	ctx, cancel := context.WithTimeout(ctx, s.prober.patience())
+// readMemberStatus requests the linearizable member list and then the member's status. The order matters: a removed member fails
+// the first request, whereas etcd panics if it is asked for the status of a removed member that has not stopped yet. A learner
+// cannot serve the member list, and is only asked for its status.
+func (s *session) readMemberStatus(ctx context.Context, c *clientv3.Client) memberStatus {
+	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
 	list, err := c.MemberList(ctx)
 	if err != nil && !errors.Is(err, rpctypes.Error(rpctypes.ErrGRPCNotSupportedForLearner)) {
-		return answer{err: err}
+		return memberStatus{err: err}
 	}
 	// The client's own Status would open another connection.
 	status, err := etcdserverpb.NewMaintenanceClient(c.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 	if err != nil {
-		return answer{err: err}
+		return memberStatus{err: err}
 	}
-	a := answer{
+	a := memberStatus{
 		id: status.Header.GetMemberId(), cluster: status.Header.GetClusterId(), leader: status.Leader,
 		learner: status.IsLearner, index: status.RaftIndex, applied: status.RaftAppliedIndex, version: status.Version,
 		size: Size{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota}, revision: status.Header.GetRevision(),
 	}
 	if a.learner || list == nil {
-		a.learner = true // it was one when it was asked for the list; the next round knows better
+		a.learner = true // it may have been promoted between the two requests; the next round shows that
 		return a
 	}
 	for _, m := range list.Members {
-		a.members = append(a.members, listed{
+		a.members = append(a.members, memberEntry{
 			id: m.GetID(), name: m.GetName(), peer: cmp.Or(m.GetPeerURLs()...), learner: m.GetIsLearner(),
 		})
 	}
-	slices.SortFunc(a.members, func(x, y listed) int { return cmp.Compare(x.id, y.id) })
+	slices.SortFunc(a.members, func(x, y memberEntry) int { return cmp.Compare(x.id, y.id) })
 	return a
 }
 
-// alarms asks one voter after the other until one answers. The question goes through the log, so that the
-// answer also shows that a majority still writes; asking every member would show nothing more.
-func (s *session) alarms(ctx context.Context, r round) alarms {
-	last := errors.New("no voter to ask")
+// readAlarms lists the alarms from the first voter that answers. The request goes through raft, so an answer also proves that a
+// majority can commit. Asking the other members would add nothing.
+func (s *session) readAlarms(ctx context.Context, r round) alarms {
+	lastErr := errors.New("no voter to ask")
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
 		if a := r[name]; a.err != nil || a.learner {
 			continue
 		}
-		found, err := s.askAlarms(ctx, s.clients[name])
+		found, err := s.listAlarms(ctx, s.clients[name])
 		if err == nil {
 			return found
 		}
-		last = err
+		lastErr = err
 	}
-	return alarms{err: last}
+	return alarms{err: lastErr}
 }
 
-func (s *session) askAlarms(ctx context.Context, c *clientv3.Client) (alarms, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.prober.patience())
+func (s *session) listAlarms(ctx context.Context, c *clientv3.Client) (alarms, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.prober.requestTimeout())
 	defer cancel()
 	resp, err := c.AlarmList(ctx)
 	if err != nil {

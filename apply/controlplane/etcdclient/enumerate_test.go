@@ -13,31 +13,31 @@ import (
 // member follows the true leader, whether it is healthy, and whether our own route to it could be the cause.
 type behaviour struct {
 	name             string
-	rounds           [2]func(*answer)
+	rounds           [2]func(*memberStatus)
 	follows          [2]bool
 	healthy, unheard bool
 }
 
 var behaviours = []behaviour{
 	{name: "healthy", follows: [2]bool{true, true}, healthy: true},
-	{name: "wakes up", rounds: [2]func(*answer){silent, nil}, follows: [2]bool{false, true}, unheard: true},
-	{name: "falls silent", rounds: [2]func(*answer){nil, silent}, follows: [2]bool{true, false}, unheard: true},
-	{name: "partitioned", rounds: [2]func(*answer){noLeader, noLeader}},
-	{name: "stuck", rounds: [2]func(*answer){stuck, stuck}, follows: [2]bool{true, true}},
+	{name: "wakes up", rounds: [2]func(*memberStatus){silent, nil}, follows: [2]bool{false, true}, unheard: true},
+	{name: "falls silent", rounds: [2]func(*memberStatus){nil, silent}, follows: [2]bool{true, false}, unheard: true},
+	{name: "partitioned", rounds: [2]func(*memberStatus){noLeader, noLeader}},
+	{name: "stuck", rounds: [2]func(*memberStatus){stuck, stuck}, follows: [2]bool{true, true}},
 }
 
 // answering is a cluster whose members behave so, and what they answer.
 func answering(members []behaviour) (Cluster, [2]round) {
 	c, rounds := Cluster{Name: "main"}, [2]round{{}, {}}
-	var list []listed
+	var list []memberEntry
 	for i, b := range members {
 		name := fmt.Sprint(b.name, " ", i)
-		list = append(list, listed{id: uint64(i + 1), name: name})
+		list = append(list, memberEntry{id: uint64(i + 1), name: name})
 		c.Members = append(c.Members, Member{Name: name, Address: netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 1, byte(i)}), 4001)})
 	}
 	for i, b := range members {
 		for n, change := range b.rounds {
-			a := answer{id: list[i].id, cluster: 1, leader: 1, index: 500, applied: 500, members: list}
+			a := memberStatus{id: list[i].id, cluster: 1, leader: 1, index: 500, applied: 500, members: list}
 			if change != nil {
 				change(&a)
 			}
@@ -57,7 +57,7 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 	var try func([]behaviour)
 	try = func(members []behaviour) {
 		c, rounds := answering(members)
-		r := judge(c, rounds[0], rounds[1], alarms{})
+		r := buildReport(c, rounds[0], rounds[1], alarms{})
 		known := outnumber(members, 0) && outnumber(members, 1)
 		if (r.Leader != "") != known || (r.Listed != nil) != known {
 			t.Fatalf("%v: leader %q and member list %v; a majority agrees: %t", r.Members, r.Leader, r.Listed, known)
@@ -88,9 +88,9 @@ func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
 	learner := c.Members[2].Name
 	rounds[0][learner].members[2].learner = true // all answers share the list
 	for n := range rounds {
-		rounds[n] = rounds[n].with(learner, func(a *answer) { a.learner, a.members = true, nil })
+		rounds[n] = rounds[n].with(learner, func(a *memberStatus) { a.learner, a.members = true, nil })
 	}
-	for name, h := range healths(judge(c, rounds[0], rounds[1], alarms{})) {
+	for name, h := range healths(buildReport(c, rounds[0], rounds[1], alarms{})) {
 		if h != quorum.Unknown {
 			t.Errorf("%q is %s on the word of one voter of two", name, h)
 		}
@@ -99,7 +99,7 @@ func TestALearnerDoesNotCountTowardsTheMajority(t *testing.T) {
 
 func TestOnlyTheAlarmCorruptMarksDataAsDamaged(t *testing.T) {
 	raised := alarms{byMember: map[uint64]string{0xb: "CORRUPT"}, noSpace: []uint64{0xb, 0xc}}
-	if got := judge(wanted(), fine(500), fine(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
+	if got := buildReport(wanted(), fine(500), fine(510), raised).Corrupt; !slices.Equal(got, []string{"b"}) {
 		t.Errorf("corrupt: %v", got)
 	}
 }

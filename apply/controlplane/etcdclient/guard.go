@@ -11,25 +11,24 @@ import (
 	"google.golang.org/grpc"
 )
 
-// A Guard says whether a call that changes something in etcd may go out now: the cluster's lease must still be ours.
-// The operation is etcd's name of the call, such as "MemberRemove".
+// A Guard returns an error if a call that changes etcd may not be sent now, because this process no longer holds the cluster's
+// lease. operation is etcd's name of the call, such as "MemberRemove".
 type Guard func(ctx context.Context, operation string) error
 
-// errReadOnly is what a Prober without a guard says to every call that changes something.
+// errReadOnly is returned for every call that changes something if the Prober has no Guard.
 var errReadOnly = errors.New("it is read-only")
 
-// reading are the calls that change nothing. Whatever is not among them is asked about, so that no change
-// gets past the guard because it is not listed here.
-var reading = map[string]bool{
+// readOnlyMethods are the gRPC methods that change nothing. Every method that is not listed needs the guard's approval.
+var readOnlyMethods = map[string]bool{
 	etcdserverpb.Cluster_MemberList_FullMethodName: true,
 	etcdserverpb.Maintenance_Status_FullMethodName: true,
 	etcdserverpb.Maintenance_HashKV_FullMethodName: true,
 	etcdserverpb.KV_Range_FullMethodName:           true,
 }
 
-// ask stands before each call, retries included.
-func (g Guard) ask(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-	if !reads(method, req) {
+// intercept is a gRPC interceptor that checks the guard before each call that changes something, including retries.
+func (g Guard) intercept(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	if !isReadOnlyCall(method, req) {
 		if g == nil {
 			return errReadOnly
 		}
@@ -40,34 +39,36 @@ func (g Guard) ask(ctx context.Context, method string, req, reply any, cc *grpc.
 	return invoke(ctx, method, req, reply, cc, opts...)
 }
 
-// reads knows etcd's one call that asks for alarms, raises them and takes them back.
-func reads(method string, req any) bool {
-	alarm, is := req.(*etcdserverpb.AlarmRequest)
-	return reading[method] || is && alarm.GetAction() == etcdserverpb.AlarmRequest_GET
+// isReadOnlyCall reports whether a call changes nothing. The Alarm method lists, raises and disarms alarms, so its action
+// decides.
+func isReadOnlyCall(method string, req any) bool {
+	alarm, isAlarm := req.(*etcdserverpb.AlarmRequest)
+	return readOnlyMethods[method] || isAlarm && alarm.GetAction() == etcdserverpb.AlarmRequest_GET
 }
 
-// A fenced connection asks once more before each write, from the moment at which it has something to ask. gRPC writes from a
-// queue, and a process can be stopped while a call waits there.
-type fenced struct {
+// A fencedConn checks the guard again before each network write, once check is set. gRPC sends from a queue, and the process can
+// be suspended and lose its lease while a call waits there.
+type fencedConn struct {
 	net.Conn
-	ask atomic.Pointer[func() error]
+	check atomic.Pointer[func() error]
 }
 
-func (f *fenced) Write(b []byte) (int, error) {
-	if ask := f.ask.Load(); ask != nil {
-		if err := (*ask)(); err != nil {
+func (f *fencedConn) Write(b []byte) (int, error) {
+	if check := f.check.Load(); check != nil {
+		if err := (*check)(); err != nil {
 			return 0, err
 		}
 	}
 	return f.Conn.Write(b)
 }
 
-// guard is [Guard.ask] for this connection: after the first call that changes something, every write needs the guard.
-func (f *fenced) guard(g Guard) grpc.UnaryClientInterceptor {
+// interceptor returns [Guard.intercept] for this connection. From the first call that changes something, it also makes every
+// network write check the guard.
+func (f *fencedConn) interceptor(g Guard) grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		if g != nil && !reads(method, req) {
-			f.ask.Store(new(func() error { return g(ctx, path.Base(method)) }))
+		if g != nil && !isReadOnlyCall(method, req) {
+			f.check.Store(new(func() error { return g(ctx, path.Base(method)) }))
 		}
-		return g.ask(ctx, method, req, reply, cc, invoke, opts...)
+		return g.intercept(ctx, method, req, reply, cc, invoke, opts...)
 	}
 }

@@ -38,7 +38,7 @@ func TestNoCallChangesEtcdWithoutTheLease(t *testing.T) {
 	} {
 		for _, c := range calls {
 			sent := false
-			err := guard.ask(t.Context(), c.method, c.request, nil, nil, func(context.Context, string, any, any, *grpc.ClientConn, ...grpc.CallOption) error {
+			err := guard.intercept(t.Context(), c.method, c.request, nil, nil, func(context.Context, string, any, any, *grpc.ClientConn, ...grpc.CallOption) error {
 				sent = true
 				return nil
 			})

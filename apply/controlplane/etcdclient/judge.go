@@ -15,27 +15,28 @@ import (
 // maxLag is how many log entries a healthy member may not have applied yet.
 const maxLag = 100
 
-// judge turns two rounds of answers into a report. It trusts nothing that only one member says.
-func judge(c Cluster, first, second round, raised alarms) Report {
-	before := agreed(first)
-	after := agreed(second)
-	t := trial{before: before, after: after, first: first, second: second, alarms: raised}
-	t.unsettled = unsettled(before, after, raised)
+// buildReport turns two rounds of probes into a report. It trusts only what a majority of the voters agrees on.
+func buildReport(c Cluster, first, second round, raised alarms) Report {
+	before := findConsensus(first)
+	after := findConsensus(second)
+	t := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
+	t.instability = describeInstability(before, after, raised)
 	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
 	r.NoSpace = raised.noSpace
 	r.ClusterID = cmp.Or(after.cluster, before.cluster)
 	r.Leaderless = first.isLeaderless() && second.isLeaderless()
-	if t.unsettled == "" {
-		r.Leader = after.name(after.leader)
-		r.Listed, r.Corrupt = after.listed(), after.corrupt(raised)
-		r.OrphanedAlarm = len(after.orphans(raised)) > 0
+	if t.instability == "" {
+		r.Leader = after.memberName(after.leader)
+		r.Listed = after.memberNames()
+		r.Corrupt = after.corruptMembers(raised)
+		r.OrphanedAlarm = len(after.orphanedAlarmIDs(raised)) > 0
 	}
 	for _, m := range c.Members {
-		verdict, reason := t.of(m)
+		verdict, reason := t.memberHealth(m)
 		if reason != "" {
 			r.Reasons[m.Name] = reason
 		}
-		if m.Address.IsValid() && t.unheard(m) != "" {
+		if m.Address.IsValid() && t.describeSilence(m) != "" {
 			r.Silent[m.Name] = true
 		}
 		if a, answered := second[m.Name]; answered && a.err == nil {
@@ -46,7 +47,7 @@ func judge(c Cluster, first, second round, raised alarms) Report {
 		}
 		r.Members = append(r.Members, quorum.Member{Name: m.Name, Zone: m.Zone, Health: verdict, Learner: after.isLearner(m.Name)})
 	}
-	for _, l := range after.unwanted(c) {
+	for _, l := range after.unexpectedMembers(c) {
 		r.Reasons[l.name] = "etcd lists it as a member, and the cluster's manifest does not"
 		r.Members = append(r.Members, quorum.Member{Name: l.name, Learner: l.learner})
 	}
@@ -65,40 +66,41 @@ func (r round) isLeaderless() bool {
 	return answered
 }
 
-// view is what a majority of the voters says together; the zero view is none.
-type view struct {
+// consensus is the cluster ID, leader and member list that a majority of the voters agrees on. The zero value means that there
+// is no such majority.
+type consensus struct {
 	cluster, leader uint64
-	members         []listed
-	index           uint64 // the furthest any of them knows the log to be committed
+	members         []memberEntry
+	index           uint64 // the highest commit index among the members that agree
 }
 
-// agreed finds the view that enough voters share to be a majority of the list they give. If there are two
-// such views, the members have become two clusters, and neither is trusted.
-func agreed(r round) view {
-	var found view
+// findConsensus returns what a majority of the voters agrees on, measured against the member list that they report. If two
+// different majorities exist, the members have split into two clusters, and it returns the zero consensus.
+func findConsensus(r round) consensus {
+	var found consensus
 	for _, a := range r {
 		if a.err != nil || a.learner || a.leader == 0 {
 			continue
 		}
-		v := view{cluster: a.cluster, leader: a.leader, members: a.members}
-		if !v.carried(r) {
+		v := consensus{cluster: a.cluster, leader: a.leader, members: a.members}
+		if !v.hasMajority(r) {
 			continue
 		}
-		if !found.none() && !found.same(v) {
-			return view{}
+		if !found.isZero() && !found.equal(v) {
+			return consensus{}
 		}
 		found = v
 	}
 	for _, a := range r {
-		if !found.none() && found.sharedBy(a) {
+		if !found.isZero() && found.isSharedBy(a) {
 			found.index = max(found.index, a.index)
 		}
 	}
 	return found
 }
 
-// carried says whether a majority of the voters that the view lists share it.
-func (v view) carried(r round) bool {
+// hasMajority reports whether a majority of the voters in v's member list agrees with v.
+func (v consensus) hasMajority(r round) bool {
 	voters := 0
 	sharing := 0
 	for _, l := range v.members {
@@ -106,47 +108,52 @@ func (v view) carried(r round) bool {
 			continue
 		}
 		voters++
-		if a, ok := find(r, l.id); ok && v.sharedBy(a) {
+		if a, ok := findStatusByID(r, l.id); ok && v.isSharedBy(a) {
 			sharing++
 		}
 	}
 	return sharing > voters/2
 }
 
-func find(r round, id uint64) (answer, bool) {
+func findStatusByID(r round, id uint64) (memberStatus, bool) {
 	for _, a := range r {
 		if a.err == nil && a.id == id {
 			return a, true
 		}
 	}
-	return answer{}, false
+	return memberStatus{}, false
 }
 
-func (v view) none() bool { return v.leader == 0 }
+func (v consensus) isZero() bool { return v.leader == 0 }
 
-func (v view) same(w view) bool {
+func (v consensus) equal(w consensus) bool {
 	return v.cluster == w.cluster && v.leader == w.leader && slices.Equal(v.members, w.members)
 }
 
-// sharedBy says whether a member sees the same cluster. Learners cannot be asked for the list.
-func (v view) sharedBy(a answer) bool {
-	return a.err == nil && a.cluster == v.cluster && a.leader == v.leader && (a.learner || slices.Equal(a.members, v.members))
+// isSharedBy reports whether a member reported the same cluster ID, leader and member list. A learner reports no list, so only
+// its cluster ID and leader are compared.
+func (v consensus) isSharedBy(a memberStatus) bool {
+	if a.err != nil || a.cluster != v.cluster || a.leader != v.leader {
+		return false
+	}
+	return a.learner || slices.Equal(a.members, v.members)
 }
 
-func (v view) named(name string) (listed, bool) {
-	i := slices.IndexFunc(v.members, func(l listed) bool { return l.name == name })
+func (v consensus) findMember(name string) (memberEntry, bool) {
+	i := slices.IndexFunc(v.members, func(l memberEntry) bool { return l.name == name })
 	if i < 0 {
-		return listed{}, false
+		return memberEntry{}, false
 	}
 	return v.members[i], true
 }
 
-func (v view) isLearner(name string) bool {
-	l, _ := v.named(name)
+func (v consensus) isLearner(name string) bool {
+	l, _ := v.findMember(name)
 	return l.learner
 }
 
-func (v view) name(id uint64) string {
+// memberName returns the name of the member with the given ID, or "" if it is not listed or has no name.
+func (v consensus) memberName(id uint64) string {
 	for _, l := range v.members {
 		if l.id == id {
 			return l.name
@@ -155,11 +162,11 @@ func (v view) name(id uint64) string {
 	return ""
 }
 
-// unwanted are members of the list that the caller did not ask about. One that has never started has no name yet.
-func (v view) unwanted(c Cluster) []listed {
-	var rest []listed
+// unexpectedMembers returns the listed members that are not in c. One that has never started is named by its ID.
+func (v consensus) unexpectedMembers(c Cluster) []memberEntry {
+	var rest []memberEntry
 	for _, l := range v.members {
-		l.name = l.called()
+		l.name = l.displayName()
 		if !slices.ContainsFunc(c.Members, func(m Member) bool { return m.Name == l.name }) {
 			rest = append(rest, l)
 		}
@@ -167,14 +174,14 @@ func (v view) unwanted(c Cluster) []listed {
 	return rest
 }
 
-// unsettled says why nothing can be said about members that are not plainly gone; empty if it can.
-func unsettled(before, after view, raised alarms) string {
+// describeInstability returns why the two rounds allow no conclusion about the members that have an instance, or "" if they do.
+func describeInstability(before, after consensus, raised alarms) string {
 	switch {
-	case before.none() || after.none():
+	case before.isZero() || after.isZero():
 		return "no majority answers with the same leader and member list"
 	case before.leader != after.leader:
 		return "the leader changed during the check"
-	case !before.same(after):
+	case !before.equal(after):
 		return "the member list changed during the check"
 	case raised.err != nil:
 		return fmt.Sprintf("the alarms are not known: %v", raised.err)
@@ -182,52 +189,53 @@ func unsettled(before, after view, raised alarms) string {
 	return ""
 }
 
-// trial is everything there is to know when members are judged one by one.
-type trial struct {
-	before, after view
+// evaluation holds the results of both rounds, from which the health of each member is derived.
+type evaluation struct {
+	before, after consensus
 	first, second round
 	alarms        alarms
-	unsettled     string
+	instability   string
 }
 
-func (t trial) of(m Member) (quorum.Health, string) {
-	reason := cmp.Or(t.unheard(m), t.against(m))
-	_, bug := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
+// memberHealth returns the health of a member, and the reason unless it is healthy.
+func (t evaluation) memberHealth(m Member) (quorum.Health, string) {
+	reason := cmp.Or(t.describeSilence(m), t.describeFault(m))
+	_, panicked := errors.AsType[*condition.FailureError](errors.Join(t.first[m.Name].err, t.second[m.Name].err))
 	switch {
 	case !m.Address.IsValid():
 		return quorum.Unhealthy, "it has no running instance"
-	case bug, errors.Is(t.first[m.Name].err, errQuarantined):
+	case panicked, errors.Is(t.first[m.Name].err, errQuarantined):
 		return quorum.Unknown, reason
-	case t.unsettled != "" && reason != "":
-		return quorum.Unknown, t.unsettled + "; " + reason
-	case t.unsettled != "":
-		return quorum.Unknown, t.unsettled
+	case t.instability != "" && reason != "":
+		return quorum.Unknown, t.instability + "; " + reason
+	case t.instability != "":
+		return quorum.Unknown, t.instability
 	case reason != "":
 		return quorum.Unhealthy, reason
 	}
 	return quorum.Healthy, ""
 }
 
-// unheard says why nothing is known from a member itself. An answer of another one, at its address or through
-// its instance, is none of its own.
-func (t trial) unheard(m Member) string {
-	for _, a := range []answer{t.first[m.Name], t.second[m.Name]} {
-		named := t.after.name(a.id)
+// describeSilence returns why there is no answer from the member itself, or "" if there is one. An answer from another member or
+// cluster at its address does not count.
+func (t evaluation) describeSilence(m Member) string {
+	for _, a := range []memberStatus{t.first[m.Name], t.second[m.Name]} {
+		responder := t.after.memberName(a.id)
 		switch {
 		case a.err != nil:
-			return fmt.Sprintf("%s does not answer: %s", m.Address, printable.WithoutDialErrors(told(a.err)))
-		case t.unsettled != "": // the rest is about a view that does not exist
+			return fmt.Sprintf("%s does not answer: %s", m.Address, printable.WithoutDialErrors(trimGRPCError(a.err)))
+		case t.instability != "": // the other cases need a stable consensus
 		case a.cluster != t.after.cluster:
 			return fmt.Sprintf("another etcd cluster answers at %s", m.Address)
-		case named != "" && named != m.Name:
-			return fmt.Sprintf("another member answers at %s: %s", m.Address, named)
+		case responder != "" && responder != m.Name:
+			return fmt.Sprintf("another member answers at %s: %s", m.Address, responder)
 		}
 	}
 	return ""
 }
 
-// told is an error without what gRPC wraps around it.
-func told(err error) string {
+// trimGRPCError returns the message of an error without gRPC's "rpc error: code = … desc = " prefix.
+func trimGRPCError(err error) string {
 	text := err.Error()
 	if at := strings.LastIndex(text, "desc = "); at >= 0 {
 		return strings.Trim(text[at+len("desc = "):], `"`)
@@ -235,18 +243,18 @@ func told(err error) string {
 	return text
 }
 
-// against says what speaks against a member that was heard, or nothing.
-func (t trial) against(m Member) string {
-	if t.unsettled != "" {
+// describeFault returns why a member that answered is unhealthy, or "" if it is healthy or the cluster was not stable.
+func (t evaluation) describeFault(m Member) string {
+	if t.instability != "" {
 		return ""
 	}
 	first := t.first[m.Name]
 	second := t.second[m.Name]
-	l, known := t.after.named(m.Name)
+	l, known := t.after.findMember(m.Name)
 	switch {
 	case !known || first.id != l.id || second.id != l.id:
 		return "etcd does not list it as a member that has started"
-	case !t.before.sharedBy(first) || !t.after.sharedBy(second):
+	case !t.before.isSharedBy(first) || !t.after.isSharedBy(second):
 		return "it does not agree with the majority on leader and member list"
 	case t.alarms.byMember[l.id] != "":
 		return "it has raised the alarm " + t.alarms.byMember[l.id]

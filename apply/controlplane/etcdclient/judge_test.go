@@ -26,15 +26,15 @@ func wanted() Cluster {
 
 // fine is a round in which everything is well, with a as leader.
 func fine(index uint64) round {
-	list := []listed{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c"}}
+	list := []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c"}}
 	r := round{}
 	for name, id := range ids {
-		r[name] = answer{id: id, cluster: 1, leader: 0xa, index: index, applied: index, members: list}
+		r[name] = memberStatus{id: id, cluster: 1, leader: 0xa, index: index, applied: index, members: list}
 	}
 	return r
 }
 
-func (r round) with(name string, change func(*answer)) round {
+func (r round) with(name string, change func(*memberStatus)) round {
 	changed := maps.Clone(r)
 	a := changed[name]
 	change(&a)
@@ -42,7 +42,7 @@ func (r round) with(name string, change func(*answer)) round {
 	return changed
 }
 
-func silent(a *answer) { *a = answer{err: errors.New("connection refused")} }
+func silent(a *memberStatus) { *a = memberStatus{err: errors.New("connection refused")} }
 
 func healths(r Report) map[string]quorum.Health {
 	found := map[string]quorum.Health{}
@@ -59,7 +59,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 	}
 	ledByB := func(r round) round {
 		for name := range ids {
-			r = r.with(name, func(a *answer) { a.leader = 0xb })
+			r = r.with(name, func(a *memberStatus) { a.leader = 0xb })
 		}
 		return r
 	}
@@ -87,18 +87,18 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 		{"no instance carries b and c", onlyA, fine(500).with("b", silent).with("c", silent), fine(510).with("b", silent).with("c", silent), alarms{}, three(dunno, bad, bad), "no running instance"},
 		{"an election in between", wanted(), fine(500), ledByB(fine(510)), alarms{}, three(dunno, dunno, dunno), "leader changed"},
 		{"no leader", wanted(), fine(500), fine(510).with("a", noLeader).with("b", noLeader).with("c", noLeader), alarms{}, three(dunno, dunno, dunno), "no majority"},
-		{"b sees another leader", wanted(), fine(500), fine(510).with("b", func(a *answer) { a.leader = 0xb }), alarms{}, three(ok, bad, ok), "does not agree"},
-		{"b sees another member list", wanted(), fine(500), fine(510).with("b", func(a *answer) { a.members = a.members[:2] }), alarms{}, three(ok, bad, ok), "does not agree"},
+		{"b sees another leader", wanted(), fine(500), fine(510).with("b", func(a *memberStatus) { a.leader = 0xb }), alarms{}, three(ok, bad, ok), "does not agree"},
+		{"b sees another member list", wanted(), fine(500), fine(510).with("b", func(a *memberStatus) { a.members = a.members[:2] }), alarms{}, three(ok, bad, ok), "does not agree"},
 		{"b is a cluster of its own", wanted(), fine(500).with("b", alone), fine(510).with("b", alone), alarms{}, three(dunno, dunno, dunno), "no majority"},
 		{"c answers at the address of b", wanted(), fine(500).with("b", isC), fine(510).with("b", isC), alarms{}, three(ok, bad, ok), "another member answers at 172.20.2.5:4001"},
-		{"b is far behind", wanted(), fine(500), fine(1000).with("b", func(a *answer) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
-		{"b is just near enough", wanted(), fine(500), fine(1000).with("b", func(a *answer) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
+		{"b is far behind", wanted(), fine(500), fine(1000).with("b", func(a *memberStatus) { a.applied = 899 }), alarms{}, three(ok, bad, ok), "101 log entries behind"},
+		{"b is just near enough", wanted(), fine(500), fine(1000).with("b", func(a *memberStatus) { a.applied = 900 }), alarms{}, three(ok, ok, ok), ""},
 		{"b has stopped applying", wanted(), fine(500).with("b", stuck), fine(510).with("b", stuck), alarms{}, three(ok, bad, ok), "has not applied"},
 		{"b has raised an alarm", wanted(), fine(500), fine(510), alarm(0xb), three(ok, bad, ok), "CORRUPT"},
 		{"nobody knows about alarms", wanted(), fine(500), fine(510), alarms{err: errors.New("timed out")}, three(dunno, dunno, dunno), "alarms are not known: timed out"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			r := judge(tc.cluster, tc.first, tc.second, tc.alarms)
+			r := buildReport(tc.cluster, tc.first, tc.second, tc.alarms)
 			if diff := cmp.Diff(tc.want, healths(r)); diff != "" {
 				t.Error(diff)
 			}
@@ -110,28 +110,28 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 }
 
 func TestAReportTellsHowFarMembersAreBehind(t *testing.T) {
-	second := fine(1000).with("b", func(a *answer) { a.applied = 990 }).with("c", silent)
-	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, judge(wanted(), fine(500), second, alarms{}).Behind); d != "" {
+	second := fine(1000).with("b", func(a *memberStatus) { a.applied = 990 }).with("c", silent)
+	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(wanted(), fine(500), second, alarms{}).Behind); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
 
-func noLeader(a *answer) { a.leader = 0 }
-func isC(a *answer)      { a.id = 0xc }
-func stuck(a *answer)    { a.applied = 499 }
+func noLeader(a *memberStatus) { a.leader = 0 }
+func isC(a *memberStatus)      { a.id = 0xc }
+func stuck(a *memberStatus)    { a.applied = 499 }
 
 // alone is a member that has formed a cluster by itself.
-func alone(a *answer) {
-	a.cluster, a.leader, a.members = 2, a.id, []listed{{id: a.id, name: "b"}}
+func alone(a *memberStatus) {
+	a.cluster, a.leader, a.members = 2, a.id, []memberEntry{{id: a.id, name: "b"}}
 }
 
 func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 	learns := func(r round) round {
-		list := []listed{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c", learner: true}}
-		return r.with("a", func(a *answer) { a.members = list }).with("b", func(a *answer) { a.members = list }).
-			with("c", func(a *answer) { a.learner, a.members = true, nil })
+		list := []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "b"}, {id: 0xc, name: "c", learner: true}}
+		return r.with("a", func(a *memberStatus) { a.members = list }).with("b", func(a *memberStatus) { a.members = list }).
+			with("c", func(a *memberStatus) { a.learner, a.members = true, nil })
 	}
-	r := judge(wanted(), learns(fine(500)), learns(fine(510)), alarms{})
+	r := buildReport(wanted(), learns(fine(500)), learns(fine(510)), alarms{})
 	want := []quorum.Member{
 		{Name: "a", Zone: "us-test-1a", Health: quorum.Healthy},
 		{Name: "b", Zone: "us-test-1b", Health: quorum.Healthy},
@@ -140,8 +140,8 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 	if diff := cmp.Diff(want, r.Members); diff != "" {
 		t.Error(diff)
 	}
-	late := learns(fine(510)).with("c", func(a *answer) { a.applied = 1 })
-	if r := judge(wanted(), learns(fine(500)), late, alarms{}); r.Members[2].Health != quorum.Unhealthy {
+	late := learns(fine(510)).with("c", func(a *memberStatus) { a.applied = 1 })
+	if r := buildReport(wanted(), learns(fine(500)), late, alarms{}); r.Members[2].Health != quorum.Unhealthy {
 		t.Errorf("a learner that has not caught up: %+v", r.Members[2])
 	}
 }
@@ -149,13 +149,13 @@ func TestLearnersAreMarkedAndJudgedLikeTheOthers(t *testing.T) {
 func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
 	grown := func(r round) round {
 		for name := range ids {
-			r = r.with(name, func(a *answer) {
-				a.members = append(a.members[:3:3], listed{id: 0xd, name: "d"}, listed{id: 0xe, learner: true})
+			r = r.with(name, func(a *memberStatus) {
+				a.members = append(a.members[:3:3], memberEntry{id: 0xd, name: "d"}, memberEntry{id: 0xe, learner: true})
 			})
 		}
 		return r
 	}
-	r := judge(wanted(), grown(fine(500)), grown(fine(510)), alarms{})
+	r := buildReport(wanted(), grown(fine(500)), grown(fine(510)), alarms{})
 	want := []quorum.Member{{Name: "d"}, {Name: "e", Learner: true}}
 	if diff := cmp.Diff(want, r.Members[3:]); diff != "" {
 		t.Error(diff)
@@ -168,13 +168,13 @@ func TestUnwantedMembersAreListedAsUnknown(t *testing.T) {
 func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 	renamed := func(r round) round {
 		for name := range ids {
-			r = r.with(name, func(a *answer) {
-				a.members = []listed{{id: 0xa, name: "a"}, {id: 0xb, name: "x"}, {id: 0xc, name: "c"}}
+			r = r.with(name, func(a *memberStatus) {
+				a.members = []memberEntry{{id: 0xa, name: "a"}, {id: 0xb, name: "x"}, {id: 0xc, name: "c"}}
 			})
 		}
 		return r
 	}
-	r := judge(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{})
+	r := buildReport(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{})
 	want := map[string]quorum.Health{"a": quorum.Healthy, "b": quorum.Unhealthy, "c": quorum.Healthy, "x": quorum.Unknown}
 	if diff := cmp.Diff(want, healths(r)); diff != "" || !r.Silent["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
 		t.Errorf("%s\n%s", diff, r.Reasons["b"])
@@ -187,14 +187,14 @@ func TestWhoCanTakeOverLeadership(t *testing.T) {
 		in   round
 		want string
 	}{
-		{"both, in an order that progress does not change", fine(500).with("c", func(a *answer) { a.applied = 501 }), "b c"},
+		{"both, in an order that progress does not change", fine(500).with("c", func(a *memberStatus) { a.applied = 501 }), "b c"},
 		{"not the silent one", fine(500).with("b", silent), "c"},
-		{"not the one far behind", fine(500).with("b", func(a *answer) { a.applied = 1 }), "c"},
-		{"not one that disagrees", fine(500).with("b", func(a *answer) { a.leader = 0xb }), "c"},
-		{"nobody is fit", fine(500).with("b", func(a *answer) { a.applied = 1 }).with("c", func(a *answer) { a.applied = 1 }), ""},
+		{"not the one far behind", fine(500).with("b", func(a *memberStatus) { a.applied = 1 }), "c"},
+		{"not one that disagrees", fine(500).with("b", func(a *memberStatus) { a.leader = 0xb }), "c"},
+		{"nobody is fit", fine(500).with("b", func(a *memberStatus) { a.applied = 1 }).with("c", func(a *memberStatus) { a.applied = 1 }), ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := strings.Join(transferees(wanted(), "a", agreed(tc.in), tc.in), " "); got != tc.want {
+			if got := strings.Join(findTransferees(wanted(), "a", findConsensus(tc.in), tc.in), " "); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

@@ -38,7 +38,7 @@ func (s Size) Limit() int64 { return cmp.Or(s.Quota, DefaultQuota) }
 // Free is how many bytes a defragmentation would free.
 func (s Size) Free() int64 { return max(0, s.File-s.InUse) }
 
-// Percent is the share of the quota that so many bytes take.
+// Percent returns bytes as a percentage of the member's quota.
 func (s Size) Percent(bytes int64) float64 { return 100 * float64(bytes) / float64(s.Limit()) }
 
 // Largest combines the worst values of the members that answered: the largest sizes and the smallest quota. One member
@@ -53,8 +53,8 @@ func (r Report) Largest() (worst Size) {
 // maintenanceTimeout bounds a compaction or a defragmentation. Both read the whole database, which can have 8 GiB.
 const maintenanceTimeout = 5 * time.Minute
 
-// commitsUntilFree is more than the commits after which a member's status counts compacted pages as free. bbolt holds them
-// for older read transactions, and updates its statistics one commit later. Under NOSPACE nothing else commits.
+// commitsUntilFree is an upper bound for the commits after which a member's status counts compacted pages as free. bbolt keeps
+// them for older read transactions, and updates its statistics one commit later. Under NOSPACE nothing else commits.
 const commitsUntilFree = 6
 
 // Compact drops the history before a revision, and returns when every member has finished. compacted is false if
@@ -64,7 +64,7 @@ func (p Prober) Compact(ctx context.Context, c Cluster, revision int64) (compact
 	defer cancel()
 	s := p.connect(ctx, c)
 	defer s.close()
-	for name, err := range s.broken {
+	for name, err := range s.connectErrors {
 		return false, fmt.Errorf("member %s: %w", name, err)
 	}
 	// A physical compaction waits only on the member that gets the request, and commits there even if there is nothing to
@@ -72,27 +72,27 @@ func (p Prober) Compact(ctx context.Context, c Cluster, revision int64) (compact
 	for _, name := range slices.Repeat(slices.Sorted(maps.Keys(s.clients)), commitsUntilFree) {
 		_, err := s.clients[name].Compact(ctx, revision, clientv3.WithCompactPhysical())
 		if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-			return compacted, fmt.Errorf("member %s: %s", name, told(err))
+			return compacted, fmt.Errorf("member %s: %s", name, trimGRPCError(err))
 		}
 		compacted = compacted || err == nil
 	}
 	return compacted, nil
 }
 
-// Defragment rewrites the database of one member, which serves no request meanwhile. The member goes on if ctx ends.
+// Defragment rewrites the database of one member, which serves no requests meanwhile. The member continues even if ctx ends.
 func (p Prober) Defragment(ctx context.Context, c Cluster, member string) error {
 	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
-	c.Members = []Member{c.member(member)}
+	c.Members = []Member{c.findMember(member)}
 	s := p.connect(ctx, c)
 	defer s.close()
 	client, reached := s.clients[member]
 	if !reached {
-		return cmp.Or(s.broken[member], errors.New("it has no running instance"))
+		return cmp.Or(s.connectErrors[member], errors.New("it has no running instance"))
 	}
 	// The client's own Defragment would open another connection.
 	if _, err := etcdserverpb.NewMaintenanceClient(client.ActiveConnection()).Defragment(ctx, &etcdserverpb.DefragmentRequest{}); err != nil {
-		return errors.New(told(err))
+		return errors.New(trimGRPCError(err))
 	}
 	return nil
 }
@@ -101,21 +101,21 @@ func (p Prober) Defragment(ctx context.Context, c Cluster, member string) error 
 func (p Prober) Disarm(ctx context.Context, c Cluster, ids []uint64) error {
 	s := p.connect(ctx, c)
 	defer s.close()
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(len(ids)+1)*p.patience())
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(len(ids)+1)*p.requestTimeout())
 	defer cancel()
-	last := errors.New("no member can be reached")
+	lastErr := errors.New("no member can be reached")
 	for _, name := range slices.Sorted(maps.Keys(s.clients)) {
-		if last = disarm(ctx, s.clients[name], ids); last == nil {
+		if lastErr = disarmNoSpace(ctx, s.clients[name], ids); lastErr == nil {
 			break
 		}
 	}
-	return last
+	return lastErr
 }
 
-func disarm(ctx context.Context, c *clientv3.Client, ids []uint64) error {
+func disarmNoSpace(ctx context.Context, c *clientv3.Client, ids []uint64) error {
 	for _, id := range ids {
 		if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: id, Alarm: etcdserverpb.AlarmType_NOSPACE}); err != nil {
-			return errors.New(told(err))
+			return errors.New(trimGRPCError(err))
 		}
 	}
 	return nil
@@ -129,15 +129,16 @@ func (p Prober) HasDirectRoute(ctx context.Context, c Cluster) bool {
 	return len(s.clients) > 0
 }
 
-// quotas has the quotas of the members whose status lacks it, as before etcd 3.6. A member whose metrics cannot be read has 0.
-func (s *session) quotas(ctx context.Context, r round) map[string]int64 {
+// scrapeQuotas reads the quota from the metrics of each member whose status lacks it, as it does before etcd 3.6. The result is
+// by member name, and is 0 if the metrics cannot be read.
+func (s *session) scrapeQuotas(ctx context.Context, r round) map[string]int64 {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	found := map[string]int64{}
 	for name, a := range r {
 		if a.err == nil && a.size.Quota == 0 {
 			wg.Go(func() {
-				quota := s.prober.scrapeQuota(ctx, s.cluster, s.cluster.member(name))
+				quota := s.prober.scrapeQuota(ctx, s.cluster, s.cluster.findMember(name))
 				mu.Lock()
 				defer mu.Unlock()
 				found[name] = quota
@@ -150,15 +151,15 @@ func (s *session) quotas(ctx context.Context, r round) map[string]int64 {
 
 // scrapeQuota reads the quota from the metrics that a member serves at its client port.
 func (p Prober) scrapeQuota(ctx context.Context, c Cluster, m Member) int64 {
-	ctx, cancel := context.WithTimeout(ctx, p.patience())
+	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
 	p.protocol = "http/1.1"
-	conn, err := p.reach(ctx, c, m)
+	conn, err := p.dialMember(ctx, c, m)
 	if err != nil {
 		return 0
 	}
 	defer conn.Close()
-	dial := once(conn)
+	dial := singleUseDialer(conn)
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, address string) (net.Conn, error) { return dial(ctx, address) }}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+m.Address.String()+"/metrics", nil) // the connection has its TLS already
 	if err != nil {

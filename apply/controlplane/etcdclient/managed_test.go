@@ -90,13 +90,13 @@ func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Clus
 	c := Cluster{Name: etcd}
 	var initial []string
 	for i, m := range []string{"a", "b", "c"} {
-		initial = append(initial, managed(etcd, m)+"="+addresses.url(i, 2380))
+		initial = append(initial, etcdManagerName(etcd, m)+"="+addresses.url(i, 2380))
 	}
 	folder := t.TempDir()
 	ca := pemFile(t, filepath.Join(folder, "ca"), "CERTIFICATE", a.certificate.Raw)
 	var started []*embed.Etcd
 	for i, m := range []string{"a", "b", "c"} {
-		name := managed(etcd, m)
+		name := etcdManagerName(etcd, m)
 		_, peer := Place(cluster, etcd, m)
 		host, _, _ := strings.Cut(peer, ":")
 		pair := a.issue(t, &x509.Certificate{

@@ -8,11 +8,11 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// orphans are the ids of the members that have raised the alarm CORRUPT and are members no longer. The id 0 is no member's:
-// etcd uses it when it cannot tell whose data is wrong.
-func (v view) orphans(raised alarms) (ids []uint64) {
+// orphanedAlarmIDs returns the IDs of removed members whose CORRUPT alarm is still raised. It skips ID 0, which etcd uses when
+// it cannot tell whose data is wrong.
+func (v consensus) orphanedAlarmIDs(raised alarms) (ids []uint64) {
 	for id, alarm := range raised.byMember {
-		if id != 0 && alarm == etcdserverpb.AlarmType_CORRUPT.String() && !slices.ContainsFunc(v.members, func(l listed) bool { return l.id == id }) {
+		if id != 0 && alarm == etcdserverpb.AlarmType_CORRUPT.String() && !slices.ContainsFunc(v.members, func(l memberEntry) bool { return l.id == id }) {
 			ids = append(ids, id)
 		}
 	}
@@ -23,15 +23,15 @@ func (v view) orphans(raised alarms) (ids []uint64) {
 func (p Prober) DisarmOrphanedAlarms(ctx context.Context, c Cluster) error {
 	s := p.connect(ctx, c)
 	defer s.close()
-	raised := s.alarms(ctx, s.round(ctx))
-	now := agreed(s.round(ctx)) // after the alarms, so that it has every member that could have raised one
-	leader, reachable := s.clients[now.name(now.leader)]
-	if now.none() || !reachable {
+	raised := s.readAlarms(ctx, s.probeAll(ctx))
+	current := findConsensus(s.probeAll(ctx)) // after the alarms, so that it has every member that could have raised one
+	leader, reachable := s.clients[current.memberName(current.leader)]
+	if current.isZero() || !reachable {
 		return errors.New("no majority agrees on a leader that can be reached")
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.patience())
+	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
-	for _, id := range now.orphans(raised) {
+	for _, id := range current.orphanedAlarmIDs(raised) {
 		request := &etcdserverpb.AlarmRequest{Action: etcdserverpb.AlarmRequest_DEACTIVATE, MemberID: id, Alarm: etcdserverpb.AlarmType_CORRUPT}
 		if _, err := etcdserverpb.NewMaintenanceClient(leader.ActiveConnection()).Alarm(ctx, request); err != nil {
 			return err

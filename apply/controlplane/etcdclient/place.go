@@ -5,10 +5,10 @@ import (
 	"strconv"
 )
 
-// ports are those that kops gives to an etcd cluster on every instance that carries a member of it.
+// ports are the ports that kops assigns to an etcd cluster. They are the same on every instance.
 type ports struct {
 	client, peer uint16
-	// quarantine is where etcd serves instead while etcd-manager keeps API servers away from it.
+	// quarantine is the client port while etcd-manager keeps the API servers away from etcd.
 	quarantine uint16
 }
 
@@ -19,25 +19,24 @@ var portsOf = map[string]ports{
 	"leases": {4004, 2383, 4005},
 }
 
-// Place is where a member of an etcd cluster serves by kops's rules: the port for clients, and the host and port
-// of its peer URL.
+// Place returns the client port of an etcd member, and the host and port of its peer URL, following the conventions of kops.
 func Place(cluster, etcd, member string) (client uint16, peer string) {
 	at := portsOf[etcd]
-	return at.client, net.JoinHostPort(managed(etcd, member)+".internal."+cluster, strconv.Itoa(int(at.peer)))
+	return at.client, net.JoinHostPort(etcdManagerName(etcd, member)+".internal."+cluster, strconv.Itoa(int(at.peer)))
 }
 
-// managed is the name that etcd-manager gives to the member that a manifest calls a: etcd-a, or etcd-events-a.
-func managed(etcd, member string) string {
+// etcdManagerName returns etcd-manager's name for a member. Member "a" of the manifest is etcd-a, or etcd-events-a.
+func etcdManagerName(etcd, member string) string {
 	if etcd == "main" {
 		return "etcd-" + member
 	}
 	return "etcd-" + etcd + "-" + member
 }
 
-// plain is the manifest's name of a member that etcd lists.
-func (c Cluster) plain(listed string) string {
+// manifestName returns the manifest's name for a name in etcd's member list. An unknown name is returned unchanged.
+func (c Cluster) manifestName(listed string) string {
 	for _, m := range c.Members {
-		if listed == managed(c.Name, m.Name) {
+		if listed == etcdManagerName(c.Name, m.Name) {
 			return m.Name
 		}
 	}

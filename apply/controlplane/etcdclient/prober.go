@@ -1,16 +1,21 @@
-// Package etcdclient answers one question: how is each member of these etcd clusters, seen from outside?
+// Package etcdclient probes the health of etcd members, and performs leadership transfers and maintenance.
 //
-// Start with [Prober.Observe]. It asks every member twice, a moment apart. judge, a pure function, turns the answers
-// into what apply/controlplane/quorum decides about. [Prober.TransferLeadership] moves leadership away from a member whose
-// instance is about to go. Who is a member is etcd-manager's to decide, and is never changed here.
+// Start with [Prober.Observe]. It probes every member twice, with a short pause. buildReport, a pure function, turns the
+// responses into the input of apply/controlplane/quorum. [Prober.TransferLeadership] moves leadership away from a member whose
+// instance is about to be terminated. This package never changes the membership: etcd-manager does.
 //
-// A member is healthy only if all of this holds in both rounds: it answers; it is a voter of the cluster that a
-// majority of the voters agrees on; the leader is the same; the member has no alarm but NOSPACE, which is about the whole cluster; it
-// keeps up with the log. A member without an instance is unhealthy. Any other member is unhealthy if a majority stands without it, and can be repaired.
-// Without such a majority it is unknown: the service itself may be cut off.
+// A member is healthy only if all of this holds in both rounds:
 //
-// A member is known by its cluster id and member id, not by its address. reach.go has the ways to a member, and
-// place.go the names and ports of kops. maintenance.go compacts, defragments and disarms.
+//   - It answers.
+//   - It is in the member list that a majority of the voters agrees on, and follows the same leader.
+//   - It has no alarm except NOSPACE, which concerns the whole cluster.
+//   - It keeps up with the raft log.
+//
+// A member without an instance is unhealthy. Any other member that fails these checks is unhealthy if a majority works without
+// it. Without such a majority its health is unknown, because Quorate itself may be cut off.
+//
+// A member is identified by its cluster ID and member ID, not by its address. reach.go connects to members, place.go has the
+// names and ports that kops uses, and maintenance.go compacts, defragments and disarms alarms.
 package etcdclient
 
 import (
@@ -27,38 +32,37 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// Prober asks etcd members how they are. The zero value asks over the ordinary network, without TLS, and
-// changes nothing.
+// Prober is a client for etcd members. The zero value connects directly, uses no TLS, and is read-only.
 type Prober struct {
-	// Forward connects to a port of an instance as its own programs do, through the API of its cluster. It is
-	// tried first; nil without access to Kubernetes.
+	// Forward opens a port-forward to an instance through the Kubernetes API. It is tried before a direct connection. It is nil
+	// without access to Kubernetes.
 	Forward func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error)
 	// Dial connects to a member's address; nil means net.Dialer.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// TLS has the client's certificate, and whom it believes; nil means that members want none.
+	// TLS has the client certificate and the trusted CAs; nil means plain text.
 	TLS *tls.Config
-	// Guard is asked before every call that changes something, and an error stops the call. Nil refuses all of them, so
-	// that a prober that should only observe changes nothing by mistake.
+	// Guard is called before every call that changes something, and its error stops the call. A nil Guard refuses all such
+	// calls, so that an observing prober changes nothing by mistake.
 	Guard Guard
-	// Pause lies between the two rounds of questions; 0 means a second, etcd's default election
-	// timeout: a leader that is lost in the first round is missed by the second.
+	// Pause is the time between the two rounds of probes. 0 means one second, etcd's default election timeout, so that the
+	// second round notices a leader that was lost during the first.
 	Pause time.Duration
-	// Timeout bounds each question; 0 means two seconds. Nothing is asked again.
+	// Timeout bounds each request; 0 means two seconds. Requests are not retried.
 	Timeout time.Duration
 
-	// protocol is negotiated in TLS; empty means gRPC's.
+	// protocol is the ALPN protocol; empty means "h2", for gRPC.
 	protocol string
 }
 
-// Cluster is an etcd cluster, and where its wanted members are now.
+// Cluster is an etcd cluster with the current addresses of its desired members.
 type Cluster struct {
 	Name    string // "main", "events"
 	Members []Member
 }
 
-// Member is one wanted member, by the manifest's name. Instance is the one that carries it, and the address
-// its client port; that is zero if no live instance does. Peer is the host and port of its peer URL, by which a
-// member is known that was added and has not started.
+// Member is one desired member, named as in the manifest. Instance is the ID of the instance that hosts it, and Address is its
+// client address. Both are zero if it has no live instance. Peer is the host and port of its peer URL, which identifies a member
+// that was added but has not started.
 type Member struct {
 	Name, Zone string
 	Instance   string
@@ -66,7 +70,8 @@ type Member struct {
 	Peer       string
 }
 
-// Report is what was seen of one cluster. Members that etcd lists and that are not wanted come last, as unknown.
+// Report is the result of probing one etcd cluster. Members that etcd lists but the manifest does not come last, with unknown
+// health.
 type Report struct {
 	quorum.Cluster
 	// ClusterID is etcd's; 0 unless a majority agreed on a leader in one of the two rounds.
@@ -75,12 +80,12 @@ type Report struct {
 	Leaderless bool
 	Leader     string            // name, if a majority agrees on one
 	Reasons    map[string]string // by member: what keeps it from being healthy
-	// Silent are the members that nothing was heard of, by name. If one is unhealthy, a majority stands without
-	// it, or our own way to it is cut: who acts on it needs another witness.
+	// Silent is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
+	// Quorate's own connection to it is down, so callers need another check before they act on it.
 	Silent map[string]bool
-	// Listed are the names on the member list that a majority agrees on, sorted by id; nil if there is none. One
-	// without a name is there by its id in hexadecimal. A wanted member that is not on it counts above as a voter
-	// that is down, because it is to be one.
+	// Listed has the names in the member list that a majority agrees on, sorted by ID; nil without such a majority. A member
+	// without a name appears as its hexadecimal ID. A desired member that is not listed counts in Members as a voter that is
+	// down.
 	Listed []string
 	// Corrupt names the members that have raised etcd's alarm CORRUPT: their data differs from the others'.
 	Corrupt []string
@@ -92,9 +97,9 @@ type Report struct {
 	// Revision is the newest that a member has applied.
 	Revision int64
 	Sizes    map[string]Size // by member, of those that answered
-	// Behind is how many entries of the log a member has not applied yet, of those that answered.
+	// Behind is how many raft log entries each member has yet to apply. It only has the members that answered.
 	Behind map[string]uint64
-	// Versions are those of etcd that the members run, sorted, each once.
+	// Versions are the distinct etcd versions that the members run, sorted.
 	Versions []string
 }
 
@@ -108,18 +113,18 @@ type Size struct {
 	Quota int64
 }
 
-// Observe asks all members of all clusters side by side, and returns reports in the order of the clusters.
-// Whatever fails is in the reports; when ctx ends, every member that has not answered is unknown.
+// Observe probes all members of all clusters concurrently, and returns one report per cluster in the given order. Errors are
+// recorded in the reports. When ctx ends, every member that has not answered is unknown.
 func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 	reports := make([]Report, len(clusters))
 	var wg sync.WaitGroup
 	for i, c := range clusters {
 		wg.Go(func() {
-			var bug error
-			if reports[i], bug = p.observe(ctx, c); bug != nil {
-				reports[i] = judge(c, nil, nil, alarms{}) // nothing was heard
+			var panicErr error
+			if reports[i], panicErr = p.observeCluster(ctx, c); panicErr != nil {
+				reports[i] = buildReport(c, nil, nil, alarms{}) // as if no member had answered
 				for name := range reports[i].Reasons {
-					reports[i].Reasons[name] = bug.Error()
+					reports[i].Reasons[name] = panicErr.Error()
 				}
 			}
 		})
@@ -128,24 +133,26 @@ func (p Prober) Observe(ctx context.Context, clusters []Cluster) []Report {
 	return reports
 }
 
-func (p Prober) observe(ctx context.Context, c Cluster) (_ Report, bug error) {
-	defer condition.Recover(&bug)
+// observeCluster runs both rounds of probes for one cluster. It only returns an error if it recovered from a panic.
+func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicErr error) {
+	defer condition.Recover(&panicErr)
 	s := p.connect(ctx, c)
 	defer s.close()
-	first := s.round(ctx)
+	first := s.probeAll(ctx)
 	pause := time.After(cmp.Or(p.Pause, time.Second))
-	quotas := s.quotas(ctx, first)
+	quotas := s.scrapeQuotas(ctx, first)
 	select {
 	case <-pause:
 	case <-ctx.Done():
 	}
-	second := s.round(ctx)
+	second := s.probeAll(ctx)
 	for name, a := range second {
-		if a.size.Quota = cmp.Or(a.size.Quota, quotas[name]); a.size.Quota < 0 {
+		a.size.Quota = cmp.Or(a.size.Quota, quotas[name])
+		if a.size.Quota < 0 { // a negative quota turns the limit off
 			a.size.Quota = math.MaxInt64
 		}
 		second[name] = a
 	}
-	alarms := s.alarms(ctx, second)
-	return judge(c, first, second, alarms), nil
+	alarms := s.readAlarms(ctx, second)
+	return buildReport(c, first, second, alarms), nil
 }

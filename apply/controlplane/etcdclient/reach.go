@@ -20,35 +20,35 @@ const loopback = "127.0.0.1"
 
 // Messages for an operator who has to grant access first.
 var (
-	errNoKey       = errors.New("it requires a client certificate from etcd-clients-ca, and Quorate has none: allow it to read that key in the state store (--keys-from-state)")
-	errNoRoute     = errors.New("kops opens the ports of etcd to the control plane only: give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), or a way to the instances (--proxy)")
-	errQuarantined = errors.New("etcd-manager keeps it in quarantine, as for a restore or an upgrade, and opens it again by itself")
-	errEnded       = errors.New("the connection to it ended")
+	errNoKey            = errors.New("it requires a client certificate from etcd-clients-ca, and Quorate has none: allow it to read that key in the state store (--keys-from-state)")
+	errNoRoute          = errors.New("kops opens the ports of etcd to the control plane only: give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), or a way to the instances (--proxy)")
+	errQuarantined      = errors.New("etcd-manager keeps it in quarantine, as for a restore or an upgrade, and opens it again by itself")
+	errConnectionClosed = errors.New("the connection to it ended")
 )
 
-// A way leads to the ports of the instance that carries a member.
-type way struct {
+// A route is one way to connect to the ports of a member's instance: by port-forward, or directly.
+type route struct {
 	name string
-	// server is what the member's certificate has to name.
+	// server is the name that the member's certificate must have.
 	server string
 	dial   func(ctx context.Context, port uint16) (net.Conn, error)
 }
 
-// ways are those to a member, the likeliest first.
-func (p Prober) ways(c Cluster, m Member) []way {
-	direct := p.direct(m)
+// routesTo returns the routes to a member, in the order in which they are tried.
+func (p Prober) routesTo(c Cluster, m Member) []route {
+	direct := p.directRoute(m)
 	if p.Forward == nil {
-		return []way{direct}
+		return []route{direct}
 	}
 	forward := func(ctx context.Context, port uint16) (net.Conn, error) {
 		return p.Forward(ctx, c.Name, m.Instance, port)
 	}
-	return []way{{"through Kubernetes", loopback, forward}, direct}
+	return []route{{"through Kubernetes", loopback, forward}, direct}
 }
 
-func (p Prober) direct(m Member) way {
-	host, _, _ := net.SplitHostPort(m.Peer) // a member without a peer address has no known name
-	return way{"directly", cmp.Or(host, loopback), func(ctx context.Context, port uint16) (net.Conn, error) {
+func (p Prober) directRoute(m Member) route {
+	host, _, _ := net.SplitHostPort(m.Peer) // without a peer address the host is empty
+	return route{"directly", cmp.Or(host, loopback), func(ctx context.Context, port uint16) (net.Conn, error) {
 		dial := p.Dial
 		if dial == nil {
 			dial = (&net.Dialer{}).DialContext
@@ -57,33 +57,33 @@ func (p Prober) direct(m Member) way {
 	}}
 }
 
-// reach connects to a member, by the first way that leads to its instance. The error names every way that was
-// tried.
-func (p Prober) reach(ctx context.Context, c Cluster, m Member) (_ net.Conn, err error) {
+// dialMember connects to a member over the first route that reaches its instance. The error lists every route that was tried.
+func (p Prober) dialMember(ctx context.Context, c Cluster, m Member) (_ net.Conn, err error) {
 	defer condition.Recover(&err)
 	var tried []string
-	for _, w := range p.ways(c, m) {
-		conn, err := p.through(ctx, w, m.Address.Port())
+	for _, r := range p.routesTo(c, m) {
+		conn, err := p.dialRoute(ctx, r, m.Address.Port())
 		if err == nil {
 			return conn, nil
 		}
-		if refuses(err) { // by the instance itself, so that no other way leads further
-			return nil, p.quarantined(ctx, c, w, err)
+		if isConnectionRefused(err) { // the instance was reached, so another route would not help
+			return nil, p.explainRefusal(ctx, c, r, err)
 		}
-		tried = append(tried, w.name+": "+err.Error())
+		tried = append(tried, r.name+": "+err.Error())
 	}
 	return nil, errors.New(strings.Join(tried, "; "))
 }
 
-func refuses(err error) bool { return strings.Contains(err.Error(), "connection refused") }
+func isConnectionRefused(err error) bool { return strings.Contains(err.Error(), "connection refused") }
 
-// quarantined says why a client port refuses: etcd may serve at another one.
-func (p Prober) quarantined(ctx context.Context, c Cluster, w way, refusal error) error {
+// explainRefusal is called when the client port refuses connections. It returns errQuarantined if etcd serves at the quarantine
+// port instead, and otherwise the refusal.
+func (p Prober) explainRefusal(ctx context.Context, c Cluster, r route, refusal error) error {
 	port := portsOf[c.Name].quarantine
 	if port == 0 {
 		return refusal
 	}
-	conn, err := p.through(ctx, w, port)
+	conn, err := p.dialRoute(ctx, r, port)
 	if err != nil {
 		return refusal
 	}
@@ -91,59 +91,61 @@ func (p Prober) quarantined(ctx context.Context, c Cluster, w way, refusal error
 	return fmt.Errorf("it serves at port %d: %w", port, errQuarantined)
 }
 
-func (p Prober) patience() time.Duration { return cmp.Or(p.Timeout, 2*time.Second) }
+func (p Prober) requestTimeout() time.Duration { return cmp.Or(p.Timeout, 2*time.Second) }
 
-// through opens one connection, with TLS if members want it.
-func (p Prober) through(ctx context.Context, w way, port uint16) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.patience())
+// dialRoute opens one connection over a route, with TLS if the prober has a TLS configuration.
+func (p Prober) dialRoute(ctx context.Context, r route, port uint16) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.requestTimeout())
 	defer cancel()
-	conn, err := w.dial(ctx, port)
+	conn, err := r.dial(ctx, port)
 	if err != nil || p.TLS == nil {
 		return conn, err
 	}
 	config := p.TLS.Clone()
-	config.ServerName = w.server
+	config.ServerName = r.server
 	config.NextProtos = []string{cmp.Or(p.protocol, "h2")}
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, err
 	}
-	return outspoken{secured}, nil
+	return alertReportingConn{secured}, nil
 }
 
-// outspoken tells why a server closed it. In TLS 1.3 a client learns that its certificate was refused after the
-// handshake, and may be writing by then.
-type outspoken struct{ net.Conn }
+// alertReportingConn returns the server's TLS alert when a write fails. In TLS 1.3 a client only learns after the handshake that
+// its certificate was rejected, and may be writing by then.
+type alertReportingConn struct{ net.Conn }
 
-func (o outspoken) Write(b []byte) (int, error) {
-	n, err := o.Conn.Write(b)
+func (c alertReportingConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
 	if err != nil {
-		if _, why := o.Read(make([]byte, 1)); why != nil {
+		if _, why := c.Read(make([]byte, 1)); why != nil {
 			err = why
 		}
 	}
 	return n, err
 }
 
-// wantsTLS reports whether a member that says nothing in the clear shows a certificate.
-func (p Prober) wantsTLS(ctx context.Context, m Member) (shown bool) {
+// requiresTLS reports whether the member presents a certificate in a TLS handshake. It is for a member that did not answer in
+// plain text.
+func (p Prober) requiresTLS(ctx context.Context, m Member) (shown bool) {
 	p.TLS = &tls.Config{
-		InsecureSkipVerify: true, //nolint:gosec // nothing is sent, and nothing believed
+		InsecureSkipVerify: true, //nolint:gosec // no data is sent or trusted
 		VerifyConnection:   func(tls.ConnectionState) error { shown = true; return nil },
 	}
-	if conn, err := p.through(ctx, p.direct(m), m.Address.Port()); err == nil {
+	if conn, err := p.dialRoute(ctx, p.directRoute(m), m.Address.Port()); err == nil {
 		conn.Close()
 	}
 	return shown
 }
 
-// once gives gRPC the connection that was made. There is no second: what a member says belongs together.
-func once(conn net.Conn) func(context.Context, string) (net.Conn, error) {
+// singleUseDialer returns a dialer that returns conn once, and fails afterwards. Without reconnects, all responses in a session
+// come from the same member process.
+func singleUseDialer(conn net.Conn) func(context.Context, string) (net.Conn, error) {
 	var taken atomic.Bool
 	return func(context.Context, string) (net.Conn, error) {
 		if taken.Swap(true) {
-			return nil, errEnded
+			return nil, errConnectionClosed
 		}
 		return conn, nil
 	}

@@ -14,7 +14,7 @@ import (
 // endpoints of the Service default/kubernetes.
 var apiServerLeases = []string{"/registry/masterleases/", "/registry/peerserverleases/"}
 
-// Restored is etcd main after a restore.
+// Restored is the state of etcd main after a restore.
 type Restored struct {
 	Revision int64
 	// Mismatches counts the keys of the sample that are missing, or have another value.
@@ -39,8 +39,9 @@ func (p Prober) FinishRestore(ctx context.Context, main Cluster, sample keysampl
 	return r, err
 }
 
+// countMismatches reads the sampled key ranges, and counts the keys that differ from the sample.
 func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sample keysample.Sample) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*p.patience())
+	ctx, cancel := context.WithTimeout(ctx, 10*p.requestTimeout())
 	defer cancel()
 	var found []keysample.Key
 	for _, r := range keysample.Ranges {
@@ -55,8 +56,9 @@ func (p Prober) countMismatches(ctx context.Context, client *clientv3.Client, sa
 	return sample.Mismatches(found), nil
 }
 
+// removeStaleLeases deletes the API server entries that have no etcd lease, and returns the revision afterwards.
 func (p Prober) removeStaleLeases(ctx context.Context, client *clientv3.Client) (revision int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*p.patience())
+	ctx, cancel := context.WithTimeout(ctx, 2*p.requestTimeout())
 	defer cancel()
 	for _, prefix := range apiServerLeases {
 		list, err := client.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())

@@ -1,9 +1,9 @@
-// Package quorum answers one question: may these members be down at the same time, now?
+// Package quorum decides whether a set of etcd members may be down at the same time.
 //
-// Start with [Decide]. It asks the rules of the table in rules.go, in their order. kops runs two etcd clusters on the
-// same instances, so callers ask about each, and join the verdicts with [All].
+// Start with [Decide], which applies the rules in rules.go in order. kops runs two etcd clusters on the same instances, so
+// callers get a verdict for each, and combine the verdicts with [All].
 //
-// Everything here is a pure function. The package imports only condition, so that it can be read and tested alone.
+// All functions are pure. The package imports only condition, so that it can be read and tested alone.
 package quorum
 
 import (
@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// Health is what was observed of one member. The zero value is Unknown: not knowing is not healthy.
+// Health is the observed health of one member. The zero value is Unknown, which never counts as healthy.
 type Health int
 
-// The healths a member can be observed in.
+// The values of Health.
 const (
 	Unknown Health = iota
 	Healthy
@@ -49,15 +49,15 @@ type Cluster struct {
 	InProgress []string // zones whose control plane was taken out and has not recovered yet
 }
 
-// Answer is what a Verdict says. Stricter answers are smaller, and the zero value is the strictest, so
-// an unset verdict never lets anything proceed.
+// Answer is the outcome of a Verdict. Stricter answers are smaller. The zero value is the strictest, so an unset verdict never
+// lets anything proceed.
 type Answer int
 
 // The answers, the strictest first.
 const (
-	Refuse  Answer = iota // time will not change it: the member list has to
-	Wait                  // time can change it: ask again later
-	Proceed               // now is safe
+	Refuse  Answer = iota // waiting does not help: the member list has to change
+	Wait                  // not safe now: check again later
+	Proceed               // safe now
 )
 
 // String is the word used in messages.
@@ -76,8 +76,8 @@ func (a Answer) String() string {
 type Margin struct {
 	Voters       int
 	HealthyNow   int // voters observed healthy
-	HealthyAfter int // of those, the ones that would stay
-	Majority     int // the fewest voters that can agree on anything
+	HealthyAfter int // healthy voters that would remain
+	Majority     int // voters needed for quorum
 }
 
 // Verdict is the answer about one cluster, with a reason that names cluster, members and zones.
@@ -88,22 +88,21 @@ type Verdict struct {
 	Margin  Margin
 }
 
-// Decide says whether the members that out selects may be down together, now. Selecting no member asks
-// whether the cluster stands as it is.
+// Decide returns whether the members that out selects may be down together now. If out selects no member, the verdict says
+// whether the cluster has quorum as it is.
 func Decide(c Cluster, out func(Member) bool) Verdict {
-	q := ask(c, out)
-	if r := firstObjection(rules, q); r != nil {
-		return Verdict{Answer: r.answer, Cluster: c.Name, Margin: q.margin, Reason: r.because(q)}
+	q := newRequest(c, out)
+	if r := firstMatchingRule(rules, q); r != nil {
+		return Verdict{Answer: r.answer, Cluster: c.Name, Margin: q.margin, Reason: r.reason(q)}
 	}
 	return Verdict{Answer: Proceed, Cluster: c.Name, Margin: q.margin, Reason: q.proceedReason()}
 }
 
-// All is the strictest of the verdicts, the first such one if several are equally strict: instances that
-// carry several etcd clusters may go only if every one of them agrees. Without a verdict there is no agreement,
-// so it refuses.
+// All returns the strictest verdict, or the first of several that are equally strict. An instance with members of several etcd
+// clusters may only be removed if all clusters agree. With no verdicts, All refuses.
 func All(vs ...Verdict) Verdict {
 	if len(vs) == 0 {
-		return Verdict{Answer: Refuse, Reason: condition.Of(condition.EtcdNotAsked)}
+		return Verdict{Answer: Refuse, Reason: condition.Of(condition.EtcdNotChecked)}
 	}
 	return slices.MinFunc(vs, func(a, b Verdict) int { return int(a.Answer - b.Answer) })
 }

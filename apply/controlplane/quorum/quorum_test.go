@@ -17,7 +17,7 @@ const most = 7 // members; kops manifests with more are refused before anybody a
 
 // answer is Decide without its sentences, which would be most of the time spent on millions of questions.
 func answer(rules []rule, c Cluster, out []bool) Answer {
-	if r := firstObjection(rules, ask(c, indexed(out))); r != nil {
+	if r := firstMatchingRule(rules, newRequest(c, indexed(out))); r != nil {
 		return r.answer
 	}
 	return Proceed
@@ -190,11 +190,11 @@ func TestNamesAndOrderChangeNothing(t *testing.T) {
 
 func sameAnswers(t *testing.T, a asked, others []asked) {
 	t.Helper()
-	qa := ask(a.Cluster, a.leaves)
-	ra := firstObjection(rules, qa)
+	qa := newRequest(a.Cluster, a.leaves)
+	ra := firstMatchingRule(rules, qa)
 	for _, b := range others {
-		qb := ask(b.Cluster, b.leaves)
-		if rb := firstObjection(rules, qb); ra != rb || qa.margin != qb.margin {
+		qb := newRequest(b.Cluster, b.leaves)
+		if rb := firstMatchingRule(rules, qb); ra != rb || qa.margin != qb.margin {
 			t.Fatalf("%+v: %v %+v\n%+v: %v %+v", a, ra, qa.margin, b, rb, qb.margin)
 		}
 	}

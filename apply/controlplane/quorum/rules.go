@@ -10,23 +10,23 @@ import (
 type rule struct {
 	name    string
 	answer  Answer
-	objects func(question) bool
-	because func(question) condition.Condition
+	objects func(request) bool
+	reason  func(request) condition.Condition
 }
 
-// rules are asked in this order, and the first that objects gives the verdict. Doubt comes before
-// arithmetic: sums over members of unknown health would only seem precise.
+// rules are checked in order, and the first that objects determines the verdict. Unknown health and learners come before the
+// vote counts, which would be unreliable with either.
 var rules = []rule{
-	{"unknown", Wait, question.hasUnknown, question.unknownReason},
-	{"learner", Wait, question.hasLearner, question.learnerReason},
-	{"in progress", Wait, question.otherZoneInProgress, question.inProgressReason},
-	{"several zones", Refuse, question.spansZones, question.spansReason},
-	{"never a majority", Refuse, question.neverMajority, question.neverReason},
-	{"too few healthy", Wait, question.tooFewHealthy, question.tooFewReason},
+	{"unknown", Wait, request.hasUnknown, request.unknownReason},
+	{"learner", Wait, request.hasLearner, request.learnerReason},
+	{"in progress", Wait, request.hasOtherZoneInProgress, request.inProgressReason},
+	{"several zones", Refuse, request.spansZones, request.spansZonesReason},
+	{"never a majority", Refuse, request.hasTooFewVoters, request.tooFewVotersReason},
+	{"too few healthy", Wait, request.hasTooFewHealthy, request.tooFewHealthyReason},
 }
 
-// firstObjection is the rule that decides, or nil if none objects.
-func firstObjection(rules []rule, q question) *rule {
+// firstMatchingRule returns the first rule that objects, or nil.
+func firstMatchingRule(rules []rule, q request) *rule {
 	for i := range rules {
 		if rules[i].objects(q) {
 			return &rules[i]
@@ -35,30 +35,32 @@ func firstObjection(rules []rule, q question) *rule {
 	return nil
 }
 
-// question is what a caller asked, counted once.
-type question struct {
+// request is the input of the rules: a cluster, the members to take down, and the resulting vote counts.
+type request struct {
 	Cluster
-	out    []Member // the members that would be down
-	stay   int      // voters that would not be
-	margin Margin
+	out             []Member // the members that would be down
+	remainingVoters int      // the voters that would stay up, healthy or not
+	margin          Margin
 }
 
-func ask(c Cluster, out func(Member) bool) question {
-	q := question{Cluster: c}
+// newRequest counts the voters of a cluster, with and without the members that out selects.
+func newRequest(c Cluster, out func(Member) bool) request {
+	q := request{Cluster: c}
 	for _, m := range c.Members {
 		leaves := out(m)
 		if leaves {
 			q.out = append(q.out, m)
 		}
 		if !m.Learner {
-			q.count(m, leaves)
+			q.countVoter(m, leaves)
 		}
 	}
 	q.margin.Majority = q.margin.Voters/2 + 1
 	return q
 }
 
-func (q *question) count(voter Member, leaves bool) {
+// countVoter adds one voter to the counts. leaves is set if it would be taken down.
+func (q *request) countVoter(voter Member, leaves bool) {
 	q.margin.Voters++
 	healthy := voter.Health == Healthy
 	if healthy {
@@ -67,38 +69,41 @@ func (q *question) count(voter Member, leaves bool) {
 	if leaves {
 		return
 	}
-	q.stay++
+	q.remainingVoters++
 	if healthy {
 		q.margin.HealthyAfter++
 	}
 }
 
-// A health that is no constant of ours is as unknown as none at all.
-func unknown(m Member) bool { return m.Health != Healthy && m.Health != Unhealthy }
+// isUnknown reports whether the member's health is unknown. An undefined Health value counts as unknown.
+func isUnknown(m Member) bool { return m.Health != Healthy && m.Health != Unhealthy }
 
-func learner(m Member) bool { return m.Learner }
+func isLearner(m Member) bool { return m.Learner }
 
-func (q question) hasUnknown() bool { return slices.ContainsFunc(q.Members, unknown) }
+func (q request) hasUnknown() bool { return slices.ContainsFunc(q.Members, isUnknown) }
 
-// A learner starts to vote any moment, and every majority counted before is then wrong.
-func (q question) hasLearner() bool { return slices.ContainsFunc(q.Members, learner) }
+// hasLearner reports whether a member is a learner. It can be promoted at any moment, which changes the majority.
+func (q request) hasLearner() bool { return slices.ContainsFunc(q.Members, isLearner) }
 
-// With five members in five zones a majority survives the loss of two, so arithmetic alone would let a
-// second zone start. One zone at a time is a promise of its own.
-func (q question) otherZoneInProgress() bool {
+// hasOtherZoneInProgress reports whether a zone other than the requested one has not recovered yet. Only one zone is disrupted
+// at a time, even if quorum would survive more, as it would with five members in five zones.
+func (q request) hasOtherZoneInProgress() bool {
 	return slices.ContainsFunc(q.InProgress, q.isOtherZone)
 }
 
-func (q question) isOtherZone(zone string) bool {
+// isOtherZone reports whether none of the members to take down is in the zone.
+func (q request) isOtherZone(zone string) bool {
 	return !slices.ContainsFunc(q.out, func(m Member) bool { return m.Zone == zone })
 }
 
-// The same promise, for a caller that asks for two zones in one breath.
-func (q question) spansZones() bool {
+// spansZones reports whether the members to take down are in more than one zone.
+func (q request) spansZones() bool {
 	return slices.ContainsFunc(q.out, func(m Member) bool { return m.Zone != q.out[0].Zone })
 }
 
-// Even if every member that stays were healthy. A cluster without voters is one such case.
-func (q question) neverMajority() bool { return q.stay < q.margin.Majority }
+// hasTooFewVoters reports whether the remaining voters would be no majority even if all were healthy. That includes a cluster
+// without voters.
+func (q request) hasTooFewVoters() bool { return q.remainingVoters < q.margin.Majority }
 
-func (q question) tooFewHealthy() bool { return q.margin.HealthyAfter < q.margin.Majority }
+// hasTooFewHealthy reports whether the remaining healthy voters would be no majority.
+func (q request) hasTooFewHealthy() bool { return q.margin.HealthyAfter < q.margin.Majority }

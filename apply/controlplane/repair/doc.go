@@ -1,14 +1,15 @@
-// Package repair answers: what is wrong with this group of instances, and what is to be done about it now?
+// Package repair diagnoses an Auto Scaling group and chooses the next repair action.
 //
-// Start with [Node.Judge] for control-plane groups, and [Workers.Judge] for the others. Both are pure functions from
-// facts to one [Advice]: the first rule of a table that has something to say decides. AWS repairs most faults itself,
-// so a group first gets time. Then comes the smallest remedy that can help: a volume is detached from a dead instance,
-// an instance is ended so that its group makes another, or a roll is halted and its group goes back to the template
-// version that worked. Each is tried once, or a few times. Then an operator must act.
+// Start with [Node.Judge] for control-plane groups, and [Workers.Judge] for the others. Both are pure functions from facts to
+// one [Advice]. They apply a list of rules in order, and the first rule that matches decides.
 //
-// No control-plane instance is ended on the word of one witness; see [Condemned]. Whether it may go now is not decided
-// here: apply/controlplane asks the gate first. What was done is written on the group as a [Mark], so that a service
-// that was killed goes on from there.
+// AWS repairs most faults itself, so a group first gets a grace period. Then comes the smallest remedy that can help: detach a
+// volume from a dead instance, terminate an instance so that its group replaces it, or halt a rollout and roll the group back to
+// the last launch template version that worked. Each remedy is tried once, or a few times. After that an operator must act.
+//
+// One failing health check is never enough to terminate a control-plane instance; see [Witness]. Whether the termination is safe
+// now is not decided here: apply/controlplane checks the quorum gate first. Actions are recorded on the group as a [Mark], so
+// that the service can continue after a restart.
 package repair
 
 import (
@@ -19,44 +20,43 @@ import (
 )
 
 const (
-	// DetachAfter is how long an instance waits for a volume before a dead instance is told to give it up:
-	// AWS takes seconds, and a minute or two on a bad day.
+	// DetachAfter is how long a new instance waits for a volume before Quorate detaches it from a dead instance. AWS normally
+	// does that itself within seconds, and at worst in a minute or two.
 	DetachAfter = 5 * time.Minute
-	// ForceAfter is when it is not asked any more.
+	// ForceAfter is how long it waits before the volume is detached by force.
 	ForceAfter = 10 * time.Minute
-	// forgotten is how long AWS shows an instance after its end; see the EC2 guide on terminating.
-	forgotten = time.Hour
-	// endings is how many workers of a group are ended in a row before an operator must act.
-	endings = 3
+	// terminatedVisibleFor is how long EC2 keeps listing a terminated instance, according to the EC2 user guide.
+	terminatedVisibleFor = time.Hour
+	// maxConsecutiveTerminations is how many workers of a group are terminated in a row before an operator must act.
+	maxConsecutiveTerminations = 3
 )
 
-// A Verb is what is done about a group.
+// A Verb names a repair action.
 type Verb string
 
 // The verbs.
 const (
-	// Wait does nothing: AWS repairs it, or a person does; the reason says who.
+	// Wait takes no action. The reason says whether AWS or an operator has to resolve the problem.
 	Wait Verb = "wait"
-	// Detach asks EC2 to take a volume from a dead instance, and ForceDetach does not ask.
+	// Detach detaches a volume from a dead instance, and ForceDetach does so by force.
 	Detach      Verb = "detach"
 	ForceDetach Verb = "detach by force"
-	// End ends an instance through its group, which makes another.
+	// End terminates an instance through its group, which launches a replacement.
 	End Verb = "end"
-	// Notice writes down since when an instance is away.
+	// Notice records on the group when an instance was first seen unhealthy.
 	Notice Verb = "notice"
-	// Halt stops the roll of the whole cluster, and StepBack lets the group make instances from the
-	// template version that worked before.
+	// Halt stops the rollout of the whole cluster. StepBack pins the group to the last launch template version that worked.
 	Halt     Verb = "halt"
 	StepBack Verb = "step back"
-	// Return takes the instances of a group of workers back to the version of their group.
+	// Return replaces the workers that do not run the version to which their group has rolled back.
 	Return Verb = "return"
-	// Restore gives a group the boot files of the template version that it is pinned to.
+	// Restore restores the boot files of the launch template version that a group is pinned to.
 	Restore Verb = "restore"
-	// Forget takes the marks off a group that is whole again.
+	// Forget removes the marks from a group that is healthy again.
 	Forget Verb = "forget"
 )
 
-// An Advice is what to do about one group now. The zero one is: nothing is wrong.
+// An Advice is the next repair action for one group. The zero value means that there is nothing to do or report.
 type Advice struct {
 	Verb  Verb
 	Group topology.Ref
@@ -70,5 +70,5 @@ type Advice struct {
 	Reason condition.Condition
 }
 
-// Nothing reports that there is nothing to say.
+// Nothing reports whether the advice is empty.
 func (a Advice) Nothing() bool { return a.Verb == "" }

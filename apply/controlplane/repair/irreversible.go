@@ -2,8 +2,8 @@ package repair
 
 import "github.com/quorate/quorate/condition"
 
-// withoutRollback takes the version to roll back to out of a halt mark if the rollout is irreversible, unless Auto Scaling's
-// activities prove that no instance was launched since it began.
+// withoutRollback removes the rollback version from a halt mark if the rollout is irreversible. The version is kept if the
+// group's scaling activities prove that no instance was launched since the rollout began.
 func (g Group) withoutRollback(halt Mark) Mark {
 	neverLaunched := halt.Instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.From.At)
 	if g.Marks.From.Irreversible && !neverLaunched {
@@ -13,7 +13,8 @@ func (g Group) withoutRollback(halt Mark) Mark {
 	return halt
 }
 
-// withFixForward says at the beginning of a halt's reason, which statuses never cut, that there will be no rollback.
+// withFixForward adds to the reason of an irreversible halt that there is no rollback. It is a prefix, so that a truncated
+// commit status keeps it.
 func (g Group) withFixForward(reason condition.Condition) condition.Condition {
 	if g.Marks.Halt.Irreversible {
 		return reason.Prefix("no rollback, fix forward: ")

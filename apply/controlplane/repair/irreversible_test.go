@@ -17,7 +17,7 @@ func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T)
 		"an instance was launched, and then none": {launch: Launch{Failure: noRoom, Succeeded: began.Add(time.Minute)}},
 		"every launch failed":                     {launch: Launch{Failure: noRoom, Succeeded: began.Add(-time.Minute)}, good: "6"},
 	} {
-		from := parse(Mark{At: began, Version: "6", Irreversible: true}.String())
+		from := parseMark(Mark{At: began, Version: "6", Irreversible: true}.String())
 		g := Group{Now: now, Pinned: "7", Marks: Marks{From: from}, Launch: c.launch}
 		if halt := g.HaltMark(Advice{Instance: c.instance}, ""); halt.Good != c.good || halt.Irreversible != (c.good == "") {
 			t.Errorf("%s: the halt is %q", name, halt)

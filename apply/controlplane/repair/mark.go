@@ -8,24 +8,24 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Marks are what was done about a group, as its tags tell.
+// Marks are the records of rollouts and repairs that are stored in a group's tags.
 type Marks struct {
 	// Halt is zero unless the roll of this group halted the cluster.
 	Halt Mark
-	// From is the template version that the group made instances from before the roll in
-	// progress; zero when its instance has recovered since.
+	// From records the launch template version that the group used before the rollout in progress. It is removed when the
+	// rollout has succeeded.
 	From Mark
-	// Ended is the instance that was ended last, and how many were in a row.
+	// Ended records the last instance that a repair terminated, and how many were terminated in a row.
 	Ended Mark
-	// Unhealthy is the instance that was seen to be away although it had been ready.
+	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
 	Unhealthy Mark
-	// Old reports that there are marks.
+	// Old lists the keys of the mark tags that the group has.
 	Old []string
 }
 
-// A Mark is one tag on a group. Which fields count depends on what it is a mark of.
+// A Mark is the value of one tag on a group. Each kind of mark uses only some of the fields.
 type Mark struct {
-	// Digest is that of the manifests for [Marks.Ended], and that of the template that failed for [Marks.Halt].
+	// Digest is the hash of the manifests in [Marks.Ended], and the hash of the failed launch template in [Marks.Halt].
 	Digest string
 	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
 	Addons string
@@ -36,9 +36,9 @@ type Mark struct {
 	Version, Good string
 	// Image is the AMI id of Version.
 	Image string
-	// Count is how many instances were ended in a row.
+	// Count is how many instances were terminated in a row.
 	Count int
-	// Limit is the ready-within of the manifests that began a roll.
+	// Limit is the ready-within setting at the time when the rollout began.
 	Limit time.Duration
 	// Doubt is set while it is unknown whether the instance is broken.
 	Doubt bool
@@ -50,7 +50,7 @@ type Mark struct {
 // Set reports whether there is such a mark.
 func (m Mark) Set() bool { return !m.At.IsZero() }
 
-// String is the value of the tag: a few words, of which AWS takes 256 characters.
+// String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
 func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
@@ -70,8 +70,8 @@ func (m Mark) String() string {
 	return strings.Join(words, " ")
 }
 
-// parse reads what String wrote. Any other value is not a mark.
-func parse(value string) Mark {
+// parseMark parses what [Mark.String] wrote. It ignores unknown keys. Without a valid time the mark is not set.
+func parseMark(value string) Mark {
 	var m Mark
 	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
 	for word := range strings.FieldsSeq(value) {
@@ -94,13 +94,13 @@ func parse(value string) Mark {
 	return m
 }
 
-// Read reads the marks among the tags of a group.
+// Read parses the marks in a group's tags.
 func Read(tags topology.Tags) Marks {
 	m := Marks{
-		Halt:      parse(tags[topology.TagHalted]),
-		From:      parse(tags[topology.TagRolledFrom]),
-		Ended:     parse(tags[topology.TagEnded]),
-		Unhealthy: parse(tags[topology.TagUnhealthy]),
+		Halt:      parseMark(tags[topology.TagHalted]),
+		From:      parseMark(tags[topology.TagRolledFrom]),
+		Ended:     parseMark(tags[topology.TagEnded]),
+		Unhealthy: parseMark(tags[topology.TagUnhealthy]),
 	}
 	for _, key := range topology.MarkTags {
 		if _, marked := tags[key]; marked {

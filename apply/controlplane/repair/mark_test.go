@@ -21,7 +21,7 @@ func TestTagsKeepTheirStoredFormat(t *testing.T) {
 		if got := mark.String(); got != text {
 			t.Errorf("written as %q, want %q", got, text)
 		}
-		if d := cmp.Diff(mark, parse(text+" field=of-a-later-version")); d != "" {
+		if d := cmp.Diff(mark, parseMark(text+" field=of-a-later-version")); d != "" {
 			t.Errorf("%q is read as (-want +got):\n%s", text, d)
 		}
 	}
@@ -67,7 +67,7 @@ func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
 			set(&mark)
 		}
 		text := mark.String()
-		if d := cmp.Diff(mark, parse(text)); d != "" || len(text) > 256 || len(strings.Fields(text)) != len(fields)+1 {
+		if d := cmp.Diff(mark, parseMark(text)); d != "" || len(text) > 256 || len(strings.Fields(text)) != len(fields)+1 {
 			t.Fatalf("%q is read as (-want +got):\n%s", text, d)
 		}
 	}

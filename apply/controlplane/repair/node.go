@@ -2,70 +2,71 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// Group is what is known of a group of either kind.
+// Group holds the facts that control-plane and worker groups have in common.
 type Group struct {
 	Ref topology.Ref
 	Now time.Time
 	// Limit is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
 	Limit time.Duration
 	Made  Made
-	// Digest stands for what the manifests say.
+	// Digest is the hash of the manifests.
 	Digest string
 	Marks  Marks
 	// RetryID confirms a retry of the halt in Marks.
 	RetryID string
-	// Desired is the capacity that AWS is asked for.
+	// Desired is the group's desired capacity.
 	Desired int
 	// Suspended reports that the Launch process is suspended.
 	Suspended bool
 	// Deleting reports that AWS is deleting the group.
 	Deleting bool
-	// Pinned is the number of the template version that it makes instances from.
+	// Pinned is the launch template version that the group launches.
 	Pinned string
 	// Launch is checked only when instances are missing.
 	Launch Launch
-	// Rolls reports that a roll that may go on is about to replace its instances anyway.
+	// Rolls is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	Rolls  bool
 	Health Health
 }
 
-// Health is what nodes, pods and checks say of a group's roll. The zero value is that of a cluster without access to Kubernetes.
+// Health is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
 type Health struct {
 	// Unproven is set until the roll has been validated.
 	Unproven bool
-	// Overdue is a problem that has outlasted its limit, and began at Since. Instance is the new one that has it; empty for the
-	// problem of a workload or a check.
+	// Overdue describes a problem that began at Since and has outlasted its limit. Instance is the new instance that has it;
+	// empty for a problem of a workload or a check.
 	Overdue, Instance string
 	Since             time.Time
-	// HaltCause is the problem that halted the roll, if one did. RollsBack is set unless it was that of an instance which has
-	// recovered since.
+	// HaltCause is the problem that halted the rollout, if any. RollsBack is set unless that was a problem of an instance which
+	// has recovered since.
 	HaltCause condition.Long
 	RollsBack bool
 }
 
-// A Node is a control-plane group, and all that is known of it.
+// A Node holds the facts about one control-plane group.
 type Node struct {
 	Group
 	Zone string
-	// ZoneDown reports that AWS says so.
+	// ZoneDown is set if AWS reports the zone as not available.
 	ZoneDown bool
-	// Instances are those that the group counts on.
+	// Instances are the group's instances, except those that it is terminating or detaching.
 	Instances []Instance
-	// Missing is what keeps its instance from being back; empty means that it is.
+	// Missing lists the problems that keep the node from being ready; empty if it is ready.
 	Missing []condition.Condition
-	// Witnesses are all who were asked how the instance is.
+	// Witnesses are the results of the health checks of the instance.
 	Witnesses []Witness
 	Volumes   []Volume
-	// Starts reports that its instance runs with its volumes attached. Members is how many members it
-	// carries, and Unhealthy are those of them that are not well. Joins reports that they are all to be
-	// asked in yet.
+	// Starts is set if the instance runs with its volumes attached. Joins is set if it only waits for etcd-manager to add its
+	// members. Members is the number of etcd members on the node, and Unhealthy lists the unhealthy ones.
 	Starts, Joins bool
 	Members       int
 	Unhealthy     []Member
@@ -73,179 +74,199 @@ type Node struct {
 	Others []string
 }
 
-// An Instance is one of a group.
+// An Instance is an EC2 instance of a group.
 type Instance struct {
 	ID string
-	// Version is the number of the template version that it was made from, and Image its AMI.
+	// Version is the launch template version that it was launched from, and Image its AMI.
 	Version, Image string
 	Launched       time.Time
 }
 
-// nodeRows are asked in this order, and the first that has something to say is heard.
-var nodeRows = []row[Node]{
-	Node.stepsBack,
-	Node.back,
-	Node.zoneDown,
-	Node.lost,
-	Node.volumeInUse,
-	Node.corrupt,
-	Node.halted,
-	Node.rolls,
-	Node.boots,
-	Node.waitsToJoin,
-	Node.unseen,
-	Node.unhealthy,
-	Node.badTemplate,
-	Node.oneIsLost,
-	Node.doubtful,
-	Node.hangs,
-	Node.hangsAgain,
+// nodeRepairRules are applied in order, and the first that returns advice decides. Each rule relies on the earlier ones: for
+// example, those after handleReadyNode only see a node that has a problem.
+var nodeRepairRules = []repairRule[Node]{
+	Node.rollBackIfHalted,
+	Node.handleReadyNode,
+	Node.waitIfZoneDown,
+	Node.handleMissingInstance,
+	Node.freeAttachedVolumes,
+	Node.reportCorruptMember,
+	Node.reportHalt,
+	Node.skipIfRolling,
+	Node.skipIfBooting,
+	Node.skipIfJoining,
+	Node.waitIfUnobservable,
+	Node.waitForGracePeriod,
+	Node.haltIfTemplateFails,
+	Node.reportDamagedMember,
+	Node.waitIfUnconfirmed,
+	Node.terminateUnhealthy,
+	Node.reportRepeatedFailure,
 }
 
-// none is the advice of a row that settles that there is nothing to do, so that no later one is asked.
-const none Verb = "nothing"
+// noAction is returned by a rule to skip all later rules without giving advice. Callers never see it.
+const noAction Verb = "nothing"
 
-// noneIf settles that, or leaves the group to the later rows.
-func noneIf(so bool) Advice {
-	if so {
-		return Advice{Verb: none}
+// noActionIf returns noAction if skip is set. Otherwise it returns the zero Advice, so that later rules apply.
+func noActionIf(skip bool) Advice {
+	if skip {
+		return Advice{Verb: noAction}
 	}
 	return Advice{}
 }
 
-// Judge says what is to be done about a control-plane group now.
+// Judge returns the next repair action for a control-plane group.
 func (n Node) Judge() Advice {
-	n.Limit = n.limit()
-	return judge(n, n.Group, nodeRows)
+	n.Limit = n.readyLimit()
+	return applyRules(n, n.Group, nodeRepairRules)
 }
 
-// A row is one rule about a group.
-type row[G any] func(G) Advice
+// A repairRule returns advice for a group, or the zero Advice if it does not apply.
+type repairRule[G any] func(G) Advice
 
-func judge[G any](group G, g Group, rows []row[G]) Advice {
+// applyRules returns the advice of the first rule that applies. A group that is being deleted gets none.
+func applyRules[G any](group G, g Group, rules []repairRule[G]) Advice {
 	if g.Deleting {
 		return Advice{}
 	}
-	for _, row := range rows {
-		switch a := row(group); a.Verb {
+	for _, apply := range rules {
+		switch a := apply(group); a.Verb {
 		case "":
-		case none:
+		case noAction:
 			return Advice{}
 		default:
-			a.Group, a.Reason = g.Ref, a.Reason.On(g.Ref)
+			a.Group = g.Ref
+			a.Reason = a.Reason.On(g.Ref)
 			return a
 		}
 	}
 	return Advice{}
 }
 
-// instance is the one instance of the group; zero if there is none or more.
-func (n Node) instance() Instance {
+// onlyInstance returns the group's instance, or the zero Instance if it has none or several.
+func (n Node) onlyInstance() Instance {
 	if len(n.Instances) != 1 {
 		return Instance{}
 	}
 	return n.Instances[0]
 }
 
-// back takes the marks away, but for that of a roll which has not replaced the instance yet.
-func (n Node) back() Advice {
+// handleReadyNode handles a node without problems. It reports an existing halt, or halts if validation has failed. Otherwise it
+// removes the marks, unless a rollout still has to replace or validate the instance.
+func (n Node) handleReadyNode() Advice {
 	if len(n.Missing) > 0 {
 		return Advice{}
 	}
 	if n.Marks.Halt.Set() {
-		return n.halted()
+		return n.reportHalt()
 	}
 	if halt := n.haltIfUnhealthy(); !halt.Nothing() {
 		return halt
 	}
-	begun := n.Marks.From.Set() && (n.instance().Version != n.Pinned || n.Health.Unproven)
-	if len(n.Marks.Old) > 0 && !begun && !n.Rolls {
+	rolloutUnfinished := n.Marks.From.Set() && (n.onlyInstance().Version != n.Pinned || n.Health.Unproven)
+	if len(n.Marks.Old) > 0 && !rolloutUnfinished && !n.Rolls {
 		return Advice{Verb: Forget}
 	}
-	return Advice{Verb: none}
+	return Advice{Verb: noAction}
 }
 
-func (n Node) zoneDown() Advice {
+func (n Node) waitIfZoneDown() Advice {
 	if !n.ZoneDown {
 		return Advice{}
 	}
 	return Advice{Verb: Wait, Reason: condition.Of(condition.ZoneDown, "zone", n.Zone)}
 }
 
-// lost tells what a group without an instance does about it.
-func (n Node) lost() Advice {
+// handleMissingInstance reports why a group has no instance. A group with several instances is left alone.
+func (n Node) handleMissingInstance() Advice {
 	a := Advice{Verb: Wait}
 	switch {
 	case len(n.Instances) > 0:
-		return noneIf(len(n.Instances) > 1) // of several, one is about to go
+		return noActionIf(len(n.Instances) > 1) // the group is about to terminate one
 	case n.Desired == 0:
 		a.Reason = condition.Of(condition.GroupWantsNone, "group", n.Ref, "name", n.Ref.Name)
 	case n.Suspended:
 		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
-		return n.launchFails(n.Zone)
+		return n.handleLaunchFailure(n.Zone)
 	case n.Rolls || n.Marks.From.Set():
-		return Advice{Verb: none} // its roll ended the instance
+		return Advice{Verb: noAction} // the rollout terminated the instance
 	default:
 		a.Reason = condition.Of(condition.GroupLaunches, "group", n.Ref, "zone", n.Zone)
 	}
 	return a
 }
 
-// launchFails says AWS's words; a template that never made an instance is given up after the limit.
-func (g Group) launchFails(where string) Advice {
-	words, who := Explain(g.Launch.Failure, g.Made)
+// handleLaunchFailure reports why the group cannot launch an instance. It halts the rollout if a new launch template has failed
+// to launch for longer than the limit.
+func (g Group) handleLaunchFailure(where string) Advice {
+	explanation, who := Explain(g.Launch.Failure, g.Made)
 	// Launches that failed before the roll began say nothing of the new template.
-	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.From.At}, time.Time.Compare).Add(g.limit())
-	if g.unproven() && !g.Marks.Halt.Set() && g.Now.After(deadline) {
-		return g.halt(Instance{Version: g.Pinned}, where, g.Launch.Since, words)
+	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.From.At}, time.Time.Compare).Add(g.readyLimit())
+	canHalt := g.isTemplateUnproven() && !g.Marks.Halt.Set()
+	if canHalt && g.Now.After(deadline) {
+		return g.haltRollout(Instance{Version: g.Pinned}, where, g.Launch.Since, explanation)
 	}
-	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", words).By(who)
-	if reason.Since = g.Launch.Since; g.unproven() && !g.Marks.Halt.Set() {
+	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", explanation).By(who)
+	reason.Since = g.Launch.Since
+	if canHalt {
 		reason.Until = deadline
 	}
 	return Advice{Verb: Wait, Reason: reason}
 }
 
-func (g Group) limit() time.Duration { return cmp.Or(g.Limit, topology.DefaultReadyWithin) }
+func (g Group) readyLimit() time.Duration { return cmp.Or(g.Limit, topology.DefaultReadyWithin) }
 
-// unproven reports that the group rolls to a version that no instance of it has become ready with.
-func (g Group) unproven() bool {
+// isTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.
+func (g Group) isTemplateUnproven() bool {
 	return g.Marks.From.Set() && g.Marks.From.Version != g.Pinned
 }
 
-// rolls leaves an instance that is about to be replaced to its roll, which goes on from wherever it is.
-func (n Node) rolls() Advice { return noneIf(n.Rolls) }
+// skipIfRolling takes no action on an instance that a rollout is about to replace anyway.
+func (n Node) skipIfRolling() Advice { return noActionIf(n.Rolls) }
 
-// boots gives a new instance its time; settling tells what it misses.
-func (n Node) boots() Advice {
-	return noneIf(n.Now.Sub(n.instance().Launched) < n.Limit)
+// skipIfBooting takes no action while a new instance is within its time to become ready.
+func (n Node) skipIfBooting() Advice {
+	return noActionIf(n.Now.Sub(n.onlyInstance().Launched) < n.Limit)
 }
 
-// unhealthy gives an instance that had been ready the same time, from when it was first missed. That Quorate could not
-// reach it for long says nothing against it: the time begins anew when it is known to be broken.
-func (n Node) unhealthy() Advice {
-	instance := n.instance()
-	since := n.Marks.Unhealthy
+// waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when
+// the instance is first seen unhealthy. It restarts when the checks begin or cease to confirm that it is broken, because time in
+// which Quorate merely could not reach the instance must not count.
+func (n Node) waitForGracePeriod() Advice {
+	instance := n.onlyInstance()
+	mark := n.Marks.Unhealthy
 	doubt := !Condemned(n.Witnesses)
 	switch {
-	case n.fresh(instance):
+	case n.wasNeverReady(instance):
 		return Advice{}
-	case since.Instance != instance.ID || since.Doubt != doubt:
-		return Advice{Verb: Notice, Instance: instance.ID, Doubt: doubt, Reason: n.away(instance).Lasting(n.Now, n.Now.Add(n.Limit))}
-	case n.Now.Sub(since.At) < n.Limit:
-		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.away(instance).Lasting(since.At, since.At.Add(n.Limit))}
+	case mark.Instance != instance.ID || mark.Doubt != doubt:
+		return Advice{Verb: Notice, Instance: instance.ID, Doubt: doubt, Reason: n.unhealthyReason(instance).Lasting(n.Now, n.Now.Add(n.Limit))}
+	case n.Now.Sub(mark.At) < n.Limit:
+		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.unhealthyReason(instance).Lasting(mark.At, mark.At.Add(n.Limit))}
 	}
 	return Advice{}
 }
 
-// fresh reports that the instance was never seen ready: it is the first of a new
-// template, or the successor of one that was ended.
-func (n Node) fresh(instance Instance) bool {
-	return n.unproven() && instance.Version == n.Pinned || n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID
+// wasNeverReady reports whether the instance is the first from a new launch template, or replaces one that a repair terminated.
+// Had it been ready, the mark that shows this would have been removed.
+func (n Node) wasNeverReady(instance Instance) bool {
+	return n.runsUnprovenTemplate(instance) || n.replacesTerminated(instance)
 }
 
-func (n Node) away(instance Instance) condition.Condition {
+// runsUnprovenTemplate reports whether the instance was launched from a new launch template whose rollout has not succeeded yet.
+func (n Node) runsUnprovenTemplate(instance Instance) bool {
+	return n.isTemplateUnproven() && instance.Version == n.Pinned
+}
+
+// replacesTerminated reports whether a repair has terminated an earlier instance of the group.
+func (n Node) replacesTerminated(instance Instance) bool {
+	return n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID
+}
+
+// unhealthyReason describes the instance's first problem. It says "may be unhealthy" unless the checks confirm that it is
+// broken.
+func (n Node) unhealthyReason(instance Instance) condition.Condition {
 	is := "is unhealthy"
 	if !Condemned(n.Witnesses) {
 		is = "may be unhealthy"
@@ -253,47 +274,54 @@ func (n Node) away(instance Instance) condition.Condition {
 	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Missing[0])
 }
 
-func (n Node) badTemplate() Advice {
-	instance := n.instance()
-	if !n.unproven() || instance.Version != n.Pinned || !Failing(n.Witnesses) {
+// haltIfTemplateFails halts the rollout if the instance of a new launch template fails two health checks, or fails validation.
+func (n Node) haltIfTemplateFails() Advice {
+	instance := n.onlyInstance()
+	if !n.runsUnprovenTemplate(instance) || !Failing(n.Witnesses) {
 		return n.haltIfUnhealthy()
 	}
-	return n.halt(instance, n.Zone, instance.Launched, n.Missing[0].String())
+	return n.haltRollout(instance, n.Zone, instance.Launched, n.Missing[0].String())
 }
 
-// haltIfUnhealthy halts on the evidence of Kubernetes alone. etcd can be healthy on a node whose controller manager crashes.
+// haltIfUnhealthy halts the rollout if validation in Kubernetes has failed, without further evidence. etcd can be healthy on a
+// node whose controller manager crashes.
 func (n Node) haltIfUnhealthy() Advice {
-	instance := n.instance()
-	if !n.unproven() || instance.Version != n.Pinned || n.Health.Overdue == "" || n.Rolls {
+	instance := n.onlyInstance()
+	if !n.runsUnprovenTemplate(instance) || n.Health.Overdue == "" || n.Rolls {
 		return Advice{}
 	}
-	return n.halt(instance, n.Zone, n.Health.Since, n.Health.Overdue)
+	return n.haltRollout(instance, n.Zone, n.Health.Since, n.Health.Overdue)
 }
 
-func (n Node) hangs() Advice {
-	instance := n.instance()
-	if n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID {
+// terminateUnhealthy advises terminating a broken instance, unless it already replaces one that a repair terminated.
+func (n Node) terminateUnhealthy() Advice {
+	instance := n.onlyInstance()
+	if n.replacesTerminated(instance) {
 		return Advice{}
 	}
-	reason := condition.Of(condition.NodeEnded, "what", n.away(instance), "limit", n.Limit, "group", n.Ref)
-	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.since(instance))}
+	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.Limit))
+	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
+	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.unhealthySince(instance))}
 }
 
-func (n Node) since(instance Instance) time.Time {
+// unhealthySince returns when the instance was first seen unhealthy, or its launch time if that was not recorded.
+func (n Node) unhealthySince(instance Instance) time.Time {
 	if n.Marks.Unhealthy.Instance == instance.ID {
 		return n.Marks.Unhealthy.At
 	}
 	return instance.Launched
 }
 
-func (n Node) hangsAgain() Advice {
-	instance := n.instance()
-	reason := condition.Of(condition.NodeHangsAgain, "zone", n.Zone, "before", n.Marks.Ended.Instance, "instance", instance.ID, "why", n.Missing[0])
+// reportRepeatedFailure waits for an operator, because the replacement of a terminated instance is broken too.
+func (n Node) reportRepeatedFailure() Advice {
+	instance := n.onlyInstance()
+	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Ended.Instance, instance.ID, n.Missing[0])
+	reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(instance.Launched)}
 }
 
-// Counts reports whether an instance with that lifecycle state of Auto Scaling is one that its group counts
-// on.
+// Counts reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
+// or detached.
 func Counts(lifecycle string) bool {
 	return !slices.Contains([]string{"Terminating", "Terminating:Wait", "Terminating:Proceed", "Terminated", "Detaching", "Detached"}, lifecycle)
 }

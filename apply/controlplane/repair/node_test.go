@@ -151,7 +151,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"a template that makes no instance halts too", master(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), Halt, "", "b did not recover", condition.Service},
 		{"after its time", master(0, rolledFrom6, launchFails(14*time.Minute, noRoom)), Wait, "", "has failed to launch instances for 14 min", condition.AWS},
 		{"the group steps back first", master(time.Hour, rolledFrom6, haltedAt7), StepBack, "", "rolls back to version 6", condition.Service},
-		{"then its instance is ended", master(time.Hour, rolledFrom6, haltedAt7, pinned6), End, "i-new", "launches one with version 6", condition.Service},
+		{"then its instance is ended", master(time.Hour, rolledFrom6, haltedAt7, pinned6), End, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
 		{"but not if it came back late", master(time.Hour, rolledFrom6, haltedAt7, pinned6, back), Wait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
 		{"the old one gets its time again", master(time.Minute, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"but not for ever", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.Author},

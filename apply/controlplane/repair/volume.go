@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Volume is one of etcd's.
+// A Volume is an etcd volume, with its attachment.
 type Volume struct {
 	Ref topology.Ref
 	ID  string
@@ -18,33 +18,35 @@ type Volume struct {
 	Holder string
 	// HolderState is EC2's state of that instance; empty if it is unknown.
 	HolderState string
-	// HolderEnded is when that instance was told to end; zero where AWS does not say.
+	// HolderEnded is when the shutdown of that instance began; zero if AWS does not report it.
 	HolderEnded time.Time
-	// Ending reports that the holder is an instance that the group is ending, which takes as long as its
-	// connections and hooks need.
+	// Ending is set if the group is terminating the holder. That takes as long as its connection draining and lifecycle hooks
+	// need.
 	Ending bool
 	// Attachment is EC2's state of the attachment: attaching, attached, detaching, busy.
 	Attachment string
-	// Attached is when it began.
+	// Attached is when the volume was attached.
 	Attached time.Time
 }
 
-// volumeInUse finds a volume attached to an instance other than the group's. Only an instance that is no
-// longer running is made to give it up: what runs may write.
-func (n Node) volumeInUse() Advice {
-	instance := n.instance()
+// freeAttachedVolumes handles the first etcd volume that has stayed attached to another instance for too long. It is only
+// detached from an instance that no longer runs, because a running one may still write to it.
+func (n Node) freeAttachedVolumes() Advice {
+	instance := n.onlyInstance()
 	for _, v := range n.Volumes {
 		if v.Holder == "" || v.Holder == instance.ID {
 			continue
 		}
-		if a := n.release(v, instance); a.Verb != "" {
+		if a := n.detachAdvice(v, instance); a.Verb != "" {
 			return a
 		}
 	}
 	return Advice{}
 }
 
-func (n Node) release(v Volume, instance Instance) Advice {
+// detachAdvice chooses between detaching, detaching by force and waiting for a volume that the instance needs. It returns no
+// advice before [DetachAfter], or while the group is terminating the holder.
+func (n Node) detachAdvice(v Volume, instance Instance) Advice {
 	since := slices.MaxFunc([]time.Time{instance.Launched, v.HolderEnded}, time.Time.Compare)
 	waited := n.Now.Sub(since)
 	if waited < DetachAfter || v.Ending {
@@ -53,36 +55,43 @@ func (n Node) release(v Volume, instance Instance) Advice {
 	a := Advice{Volume: v.ID, Instance: v.Holder, Attached: v.Attached}
 	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be terminated"))
 	switch {
-	case v.gone(n.Now) && waited >= ForceAfter:
-		a.Verb, a.Reason = ForceDetach, condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).Begun(since)
-	case (v.gone(n.Now) || v.ending()) && v.Attachment != "detaching":
-		a.Verb, a.Reason = Detach, condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).Lasting(since, since.Add(ForceAfter))
-	case v.gone(n.Now) || v.ending():
-		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeDetaching, "attachment", attachment).Lasting(since, since.Add(ForceAfter))
+	case v.isHolderStopped(n.Now) && waited >= ForceAfter:
+		a.Verb = ForceDetach
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).Begun(since)
+	case (v.isHolderStopped(n.Now) || v.isHolderStopping()) && v.Attachment != "detaching":
+		a.Verb = Detach
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).Lasting(since, since.Add(ForceAfter))
+	case v.isHolderStopped(n.Now) || v.isHolderStopping():
+		a.Verb = Wait
+		a.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).Lasting(since, since.Add(ForceAfter))
 	default:
-		a.Verb, a.Reason = Wait, condition.Of(condition.VolumeInUse, "attachment", attachment).Begun(since)
+		a.Verb = Wait
+		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).Begun(since)
 	}
 	return a
 }
 
-// gone reports that the instance that holds the volume certainly does not run. One that AWS has forgotten
-// ended an hour ago or more; what it does not show sooner than that may be too new to be shown.
-func (v Volume) gone(now time.Time) bool {
+// isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
+// instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.
+func (v Volume) isHolderStopped(now time.Time) bool {
 	switch v.HolderState {
 	case "terminated", "stopped":
 		return true
 	case NotShown:
-		return !v.Attached.IsZero() && now.Sub(v.Attached) > forgotten
+		return !v.Attached.IsZero() && now.Sub(v.Attached) > terminatedVisibleFor
 	}
 	return false
 }
 
-// NotShown is the state of an instance that AWS was asked for and does not know.
+// NotShown is the state of an instance that EC2 does not list.
 const NotShown = "not shown by AWS"
 
-// MayLose reports whether the instance may be made to give the volume up, by its present state.
+// MayLose reports whether the holder's state allows the volume to be detached. Detaching by force needs the holder to have
+// stopped; otherwise it is enough that it is stopping.
 func (v Volume) MayLose(force bool, now time.Time) bool {
-	return v.gone(now) || !force && v.ending()
+	return v.isHolderStopped(now) || !force && v.isHolderStopping()
 }
 
-func (v Volume) ending() bool { return v.HolderState == "shutting-down" || v.HolderState == "stopping" }
+func (v Volume) isHolderStopping() bool {
+	return v.HolderState == "shutting-down" || v.HolderState == "stopping"
+}

@@ -6,33 +6,33 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// A Witness is one kind of observer of a node, and what it says of its instance. They check different things, and
-// come to the instance by different ways; only the members of etcd are asked over our own.
+// A Witness is the result of one independent health check of an instance. The checks test different things, and reach the
+// instance by different network paths. Only the etcd check depends on Quorate's own connection to the instance.
 type Witness struct {
 	Name string // "etcd", "load balancer"
 	Says Word
-	// Why is a sentence; also of a witness that could not be asked.
+	// Why explains the result, or why the check could not be made.
 	Why string
 }
 
-// Word is what a witness says. A witness that was not asked, or does not know, says nothing.
+// Word is the result of a health check. It is Unknown if the check was not made or was inconclusive.
 type Word int
 
-// The words.
+// The results of a health check.
 const (
 	Unknown Word = iota
 	Healthy
 	Unhealthy
 )
 
-// Condemned reports whether an instance may be ended for being broken: two witnesses say that it is, and none says that
-// it is well. All else is neither healthy nor unhealthy, and waits.
+// Condemned reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
+// none says healthy.
 func Condemned(all []Witness) bool {
 	return Failing(all) && !slices.ContainsFunc(all, func(w Witness) bool { return w.Says == Healthy })
 }
 
-// Failing reports that two witnesses are against an instance, whatever the others say. That is enough against a new template:
-// with a wrong flag of the API server, etcd is healthy on a node that serves no client.
+// Failing reports whether at least two checks say unhealthy, whatever the others say. That is enough to reject a new launch
+// template: with a wrong API server flag, etcd is healthy on a node that serves no client.
 func Failing(all []Witness) bool {
 	against := 0
 	for _, w := range all {
@@ -43,31 +43,31 @@ func Failing(all []Witness) bool {
 	return against > 1
 }
 
-// unseen leaves an instance alone whose only fault is that it cannot be observed: that says nothing against it.
-func (n Node) unseen() Advice {
-	known := func(c condition.Condition) bool { return !c.Unseen() }
-	against := func(w Witness) bool { return w.Says == Unhealthy }
-	instance := n.instance()
-	timed := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Doubt // the next row stops that clock
-	if timed || slices.ContainsFunc(n.Missing, known) || slices.ContainsFunc(n.Witnesses, against) {
+// waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.
+func (n Node) waitIfUnobservable() Advice {
+	isObserved := func(c condition.Condition) bool { return !c.Unseen() }
+	saysUnhealthy := func(w Witness) bool { return w.Says == Unhealthy }
+	instance := n.onlyInstance()
+	timerRunning := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Doubt // waitForGracePeriod must reset it
+	if timerRunning || slices.ContainsFunc(n.Missing, isObserved) || slices.ContainsFunc(n.Witnesses, saysUnhealthy) {
 		return Advice{}
 	}
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Missing[0])}
 }
 
-// doubtful leaves an instance alone whose time is over, and which is not known to be broken: our own way to it
-// may be cut.
-func (n Node) doubtful() Advice {
+// waitIfUnconfirmed keeps waiting after the grace period if the checks do not confirm that the instance is broken. Quorate's own
+// connection to it may be down.
+func (n Node) waitIfUnconfirmed() Advice {
 	if Condemned(n.Witnesses) {
 		return Advice{}
 	}
-	instance := n.instance()
-	reason := condition.Of(condition.NodeInDoubt, "what", n.away(instance), "doubt", doubt(n.Witnesses))
-	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.since(instance))}
+	instance := n.onlyInstance()
+	reason := condition.Of(condition.NodeInDoubt, "what", n.unhealthyReason(instance), "doubt", describeDoubt(n.Witnesses))
+	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.unhealthySince(instance))}
 }
 
-// doubt is what speaks for an instance, or that too little speaks against it.
-func doubt(all []Witness) string {
+// describeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.
+func describeDoubt(all []Witness) string {
 	unknown := ""
 	for _, w := range all {
 		switch {

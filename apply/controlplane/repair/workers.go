@@ -1,19 +1,21 @@
 package repair
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/internal/printable"
 )
 
-// Workers are a group that carries no etcd members, and all that is known of it.
+// Workers holds the facts about one group without etcd members.
 type Workers struct {
 	Group
 	Instances []Worker
 	// Needed is how many instances have to be in service.
 	Needed int
-	// Judged reports that the whole control plane works: without it, no worker can join.
+	// Judged is set if the whole control plane works. Otherwise no worker can join, so a failure says nothing about the group.
 	Judged bool
 	// LeftToOwner reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
 	LeftToOwner bool
@@ -23,163 +25,182 @@ type Workers struct {
 type Worker struct {
 	ID       string
 	Launched time.Time
-	// New reports that it was made from the version that the group makes instances from now.
+	// New is set if the instance was launched from the group's current launch template version.
 	New bool
-	// Ready reports that it works: a Ready node, or in service where Kubernetes is not asked.
+	// Ready is set if it is a Ready node or, without access to Kubernetes, if it is in service.
 	Ready bool
-	// Joined reports that it was ready once, whatever it is now.
+	// Joined is set if it has been ready at some time.
 	Joined bool
-	// Why says what it lacks.
+	// Why says why it is not ready.
 	Why      string
 	Detached bool
 	Leaving  bool
 	Draining bool
-	// Witnesses other than its node are heard only if it is a [Workers.Suspect].
+	// Witnesses are the results of its health checks. Those outside Kubernetes are only made if [Workers.Suspect] is true.
 	Witnesses []Witness
 }
 
-var workerRows = []row[Workers]{
-	Workers.halted,
-	Workers.fails,
-	Workers.canary,
-	Workers.healthy,
-	Workers.waits,
-	Workers.neverJoined,
+// workerRepairRules are applied in order, and the first that returns advice decides.
+var workerRepairRules = []repairRule[Workers]{
+	Workers.handleHalt,
+	Workers.checkLaunches,
+	Workers.checkCanary,
+	Workers.handleHealthyGroup,
+	Workers.skipIfControlPlaneDown,
+	Workers.terminateUnjoined,
 }
 
-// Judge says what is to be done about the group now.
+// Judge returns the next repair action for a worker group.
 func (w Workers) Judge() Advice {
-	w.Limit = w.limit()
-	return judge(w, w.Group, workerRows)
+	w.Limit = w.readyLimit()
+	return applyRules(w, w.Group, workerRepairRules)
 }
 
-func (w Workers) where() string { return w.Ref.String() }
+func (w Workers) groupName() string { return w.Ref.String() }
 
-// halted brings the group back to the version that worked, then its instances.
-func (w Workers) halted() Advice {
+// handleHalt rolls a halted group back to the last launch template version that worked: first the group, then its instances. It
+// stops replacing instances if those of the old version are unhealthy too.
+func (w Workers) handleHalt() Advice {
 	h := w.Marks.Halt
 	if !h.Set() {
 		return Advice{}
 	}
 	if h.Good == "" {
-		return w.haltAdvice(w.where(), "some of its instances stay on that version, because there is none to roll back to")
+		return w.waitWhileHalted(w.groupName(), "some of its instances stay on that version, because there is none to roll back to")
 	}
 	if w.Pinned != h.Good {
-		return w.stepBack(w.where())
+		return w.rollBackGroup(w.groupName())
 	}
-	strayed := func(m Worker) bool { return !m.Leaving && (!m.New || m.Detached) }
-	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m Worker) bool { return strayed(m) && m.Draining }) {
-		return w.haltAdvice(w.where(), "new instances of version "+h.Good+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
+	needsRollback := func(m Worker) bool { return !m.Leaving && (!m.New || m.Detached) }
+	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m Worker) bool { return needsRollback(m) && m.Draining }) {
+		return w.waitWhileHalted(w.groupName(), "new instances of version "+h.Good+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
 	}
-	if slices.ContainsFunc(w.Instances, strayed) {
-		reason := condition.Of(condition.WorkersStepBack, "story", w.describeHalt(w.where()), "version", h.Good)
+	if slices.ContainsFunc(w.Instances, needsRollback) {
+		reason := condition.Of(condition.GroupStepsBack, "story", w.describeHalt(w.groupName()), "group", w.Ref, "version", h.Good)
 		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
 	}
-	return w.haltAdvice(w.where(), "the group runs version "+h.Good+" again")
+	return w.waitWhileHalted(w.groupName(), "the group runs version "+h.Good+" again")
 }
 
-func (w Workers) fails() Advice {
-	if w.Launch.Failure == "" || len(w.attached()) >= max(w.Desired, 1) {
+// checkLaunches reports failed launches of a group that is below its desired capacity. They can halt the rollout of a new launch
+// template, but only if the control plane works and no instance of that template is ready.
+func (w Workers) checkLaunches() Advice {
+	if w.Launch.Failure == "" || len(w.activeInstances()) >= max(w.Desired, 1) {
 		return Advice{}
 	}
-	if w.unproven() && w.proves() && !w.canary().Nothing() {
+	if w.isTemplateUnproven() && w.hasReadyNewInstance() && !w.checkCanary().Nothing() {
 		return Advice{}
 	}
-	if !w.Judged || w.proves() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
+	if !w.Judged || w.hasReadyNewInstance() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
 		w.Marks.From = Mark{}
 	}
-	return w.launchFails(w.where())
+	return w.handleLaunchFailure(w.groupName())
 }
 
-// canary lets the first instances of a new template prove it, or halts.
-func (w Workers) canary() Advice {
-	if !w.unproven() {
+// checkCanary watches the rollout of a new launch template. It halts if validation fails, or if no new instance becomes ready in
+// time. It removes the marks when the rollout is complete.
+func (w Workers) checkCanary() Advice {
+	if !w.isTemplateUnproven() {
 		return Advice{}
 	}
-	attached := w.attached()
+	attached := w.activeInstances()
 	if len(attached) == 0 && w.Desired == 0 {
-		return Advice{Verb: Forget} // there is nothing to prove it by
+		return Advice{Verb: Forget} // an empty group cannot test the template
 	}
 	if w.Health.Overdue != "" && w.Judged {
-		return w.halt(Instance{ID: w.Health.Instance, Version: w.Pinned}, w.where(), w.Health.Since, w.Health.Overdue)
+		return w.haltRollout(Instance{ID: w.Health.Instance, Version: w.Pinned}, w.groupName(), w.Health.Since, w.Health.Overdue)
 	}
-	if w.proves() && w.isComplete() {
+	if w.hasReadyNewInstance() && w.isComplete() {
 		return Advice{Verb: Forget}
 	}
-	if w.proves() {
+	if w.hasReadyNewInstance() {
 		return Advice{}
 	}
 	for _, m := range attached {
 		if m.New && w.Judged && w.Now.Sub(m.Launched) > w.Limit {
-			return w.halt(Instance{ID: m.ID, Version: w.Pinned}, w.where(), m.Launched, "instance "+m.ID+" "+m.Why)
+			return w.haltRollout(Instance{ID: m.ID, Version: w.Pinned}, w.groupName(), m.Launched, "instance "+m.ID+" "+m.Why)
 		}
 	}
-	return Advice{Verb: none}
+	return Advice{Verb: noAction}
 }
 
-// isComplete reports that the group need not be able to roll back any more. Harm can show at any node, not only at the first.
+// isComplete reports whether the rollout is validated and all old instances are gone or left to their owner. The rollback
+// version is kept until then, because a problem can show on any node, not only on the first.
 func (w Workers) isComplete() bool {
 	old := func(m Worker) bool { return !m.New && !m.Leaving }
 	return !w.Health.Unproven && (w.LeftToOwner || !slices.ContainsFunc(w.Instances, old))
 }
 
-// proves reports that an instance of the pinned version works.
-func (w Workers) proves() bool {
-	return slices.ContainsFunc(w.attached(), func(m Worker) bool { return m.New && m.Ready })
+// hasReadyNewInstance reports whether an instance of the pinned launch template version is ready.
+func (w Workers) hasReadyNewInstance() bool {
+	return slices.ContainsFunc(w.activeInstances(), func(m Worker) bool { return m.New && m.Ready })
 }
 
-// attached are the instances that the group counts on.
-func (w Workers) attached() []Worker {
+// activeInstances returns the instances that are neither detached nor leaving.
+func (w Workers) activeInstances() []Worker {
 	return slices.DeleteFunc(slices.Clone(w.Instances), func(m Worker) bool { return m.Detached || m.Leaving })
 }
 
-// healthy takes the marks away when all instances that the group wants have joined.
-func (w Workers) healthy() Advice {
-	attached := w.attached()
+// handleHealthyGroup handles a group that has enough instances, all of which have joined. It removes the marks unless a rollout
+// is pending or in progress.
+func (w Workers) handleHealthyGroup() Advice {
+	attached := w.activeInstances()
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m Worker) bool { return !m.Joined }) {
 		return Advice{}
 	}
-	if len(w.Marks.Old) > 0 && !w.Rolls && !w.unproven() {
+	if len(w.Marks.Old) > 0 && !w.Rolls && !w.isTemplateUnproven() {
 		return Advice{Verb: Forget}
 	}
-	return Advice{Verb: none}
+	return Advice{Verb: noAction}
 }
 
-func (w Workers) waits() Advice { return noneIf(!w.Judged) }
+func (w Workers) skipIfControlPlaneDown() Advice { return noActionIf(!w.Judged) }
 
-// established is the age, in limits, at which an instance has probably worked. It may have pods that cannot be drained.
-const established = 4
+// establishedAgeFactor times the ready limit is the age from which an instance has probably joined at some time. It may then
+// have pods that cannot be drained.
+const establishedAgeFactor = 4
 
-// Suspect reports that an instance has had its time to join, and is ended if its witnesses condemn it.
+// Suspect reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
+// is broken. A much older instance is exempt, unless its termination has already begun.
 func (w Workers) Suspect(m Worker) bool {
 	age := w.Now.Sub(m.Launched)
-	return w.Judged && !m.Joined && age > w.limit() && (age <= established*w.limit() || w.Marks.Ended.Instance == m.ID)
+	isOverdue := !m.Joined && age > w.readyLimit()
+	isExempt := age > establishedAgeFactor*w.readyLimit() && w.Marks.Ended.Instance != m.ID
+	return w.Judged && isOverdue && !isExempt
 }
 
-// neverJoined ends one instance at a time, on the word of two witnesses, when no other is on its way, and only a few in a
-// row: what keeps every new one from joining is not repaired by more of them.
-func (w Workers) neverJoined() Advice {
+// exceedsTerminationLimit reports whether terminating the instance would be one too many in a row.
+func (w Workers) exceedsTerminationLimit(m Worker) bool {
+	return w.Marks.Ended.Count >= maxConsecutiveTerminations && w.Marks.Ended.Instance != m.ID
+}
+
+// terminateUnjoined advises terminating the oldest instance that never joined and is confirmed to be broken. It does so only
+// while no other instance is booting. After maxConsecutiveTerminations it waits for an operator: more instances do not fix a
+// problem that keeps every new one from joining.
+func (w Workers) terminateUnjoined() Advice {
 	var late []Worker
-	otherwise := Advice{Verb: none}
-	for _, m := range w.attached() {
+	fallback := Advice{Verb: noAction}
+	for _, m := range w.activeInstances() {
 		switch {
-		case m.Joined, w.Rolls && !m.New: // the roll replaces what does no work first
+		case m.Joined, w.Rolls && !m.New: // the rollout replaces broken old instances first
 		case w.Now.Sub(m.Launched) <= w.Limit:
-			return Advice{Verb: none} // it is on its way, and shows whether the next one may go
-		case w.Suspect(m) && Condemned(m.Witnesses), w.Marks.Ended.Count >= endings && w.Marks.Ended.Instance != m.ID:
+			return Advice{Verb: noAction} // still booting: wait to see whether it joins
+		case w.Suspect(m) && Condemned(m.Witnesses), w.exceedsTerminationLimit(m):
 			late = append(late, m)
 		default:
-			otherwise = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerMissed, "instance", m.ID, "group", w.Ref, "why", m.Why, "doubt", doubt(m.Witnesses))}
+			fallback = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.Why, "doubt", describeDoubt(m.Witnesses))}
 		}
 	}
 	if len(late) == 0 {
-		return otherwise
+		return fallback
 	}
 	m := slices.MinFunc(late, func(a, b Worker) int { return a.Launched.Compare(b.Launched) })
-	if w.Marks.Ended.Count >= endings && w.Marks.Ended.Instance != m.ID {
-		reason := condition.Of(condition.WorkersNeverJoin, "instance", m.ID, "group", w.Ref, "why", m.Why, "count", w.Marks.Ended.Count)
+	if w.exceedsTerminationLimit(m) {
+		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.Why, w.Marks.Ended.Count)
+		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Begun(m.Launched)}
 	}
-	reason := condition.Of(condition.WorkerEnded, "instance", m.ID, "group", w.Ref, "limit", w.Limit, "why", m.Why)
+	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.Limit), m.Why)
+	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
 	return Advice{Verb: End, Instance: m.ID, Reason: reason.Begun(m.Launched)}
 }

@@ -1,8 +1,9 @@
-// Package rollout answers: what is the next move in replacing a control-plane node?
+// Package rollout chooses the next move in the replacement of a control-plane node.
 //
-// [Replacement.Next] is a pure function from the present facts to one [Move], or to a condition to wait for. The moves
-// are, in this order: take a snapshot, write the settings of the group, take the instance out of the load balancers,
-// drain the node, hand over the leadership of etcd, ask the gate once more, and end the instance. The process may die
-// after any of them: the next one decides from what AWS and Kubernetes say. Whether the node may go at all is a fact
-// here; apply/controlplane asks the gate.
+// [Replacement.Next] is a pure function from the current facts to one [Move], or to a condition to wait for. The moves are, in
+// order: take a snapshot, update the group's settings, tag the instance as leaving, deregister it from its load balancers, drain
+// the node, transfer etcd leadership, check quorum again, and terminate the instance.
+//
+// The process may die after any move. The next process continues from what AWS and Kubernetes report. The verdict of the quorum
+// gate is an input here; apply/controlplane computes it.
 package rollout

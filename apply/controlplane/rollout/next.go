@@ -7,37 +7,39 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// A Replacement is the instance of one control-plane group on its way out, as it is now. The zero value of
-// every fact is the careful one.
+// A Replacement holds the current facts about the instance of one control-plane group that is being replaced. The zero value of
+// every field is the safe one.
 type Replacement struct {
-	// ID is empty if no instance of the group has to go: then only its settings are written.
+	// ID is the instance ID. It is empty if no instance has to be replaced, and only the group's settings are updated.
 	ID, Zone string
-	// Open is the gate's answer about this instance, and Closed why it is not open.
+	// Open is set if the quorum gate allows the instance's removal. Otherwise Closed is the reason.
 	Open   bool
 	Closed condition.Condition
-	// OtherBroken says what another control-plane node lacks, but for what was taken from it to replace it.
+	// OtherBroken describes a fault of another control-plane node; empty if there is none. Being out of service for a
+	// replacement is not a fault.
 	OtherBroken string
-	// Unhealthy control-plane nodes do not work as they are; what was taken from one for its replacement does not count.
+	// Unhealthy is set if this node has a fault.
 	Unhealthy bool
-	// Repair is set if the instance goes because witnesses call it broken, and not for a roll.
+	// Repair is set if the instance is terminated because it is broken, and not for a rollout.
 	Repair bool
-	// Down is set if its members are replaced, and none of them works. Nothing is asked of the instance then, which may be in a dead zone.
+	// Down is set if the node's etcd members get new volumes, and none of them works. The instance may be in a dead zone, so it
+	// is not deregistered or drained.
 	Down bool
 	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
 	// the cluster to be down meanwhile.
 	Downtime bool
 	// Leads is set while a member on the instance leads its etcd cluster.
 	Leads bool
-	// Transfer is what earlier attempts to move that leadership away allow.
+	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
 	Transfer Transfer
-	// Backups are one for each etcd cluster.
+	// Backups has one entry for each etcd cluster.
 	Backups []Backup
-	// Leaving means that the instance bears the mark of one that is being taken out of service.
+	// Leaving is set if the instance is tagged as being taken out of service.
 	Leaving   bool
 	Balancers []Balancer
 	Node      Node
 
-	// What this reconcile did already: none of it outlives the reconcile.
+	// The moves that this reconcile has made: Settle, TransferLeadership, CheckAgain and Terminate. They are not persisted.
 	Settled, HandedOver, Sure, Ended bool
 }
 
@@ -50,11 +52,11 @@ type Transfer struct {
 // A Backup is the newest snapshot of one etcd cluster.
 type Backup struct {
 	Etcd string
-	// Fresh: it is completed, and was begun a short while ago.
+	// Fresh is set if a recent snapshot has completed.
 	Fresh bool
-	// Pending says how far the one is that AWS takes now.
+	// Pending describes the progress of a snapshot that has started; empty if there is none.
 	Pending string
-	// From is the member that one can be taken from; without any, Lack says why.
+	// From is the member whose volume can be snapshotted. If it is empty, Lack says why.
 	From, Lack string
 }
 
@@ -68,70 +70,69 @@ type Balancer struct {
 	Others int
 }
 
-// State is what a load balancer does with an instance.
+// State is the registration state of an instance at a load balancer.
 type State int
 
-// The states. Whatever is not known to be over is Registered.
+// The registration states. An instance counts as Registered unless it is known to be draining or out.
 const (
 	Registered State = iota
-	Draining         // no new connections; those that are open may end
-	Out              // the load balancer knows it no longer
+	Draining         // gets no new connections; open ones may finish
+	Out              // not registered
 )
 
 // A Node is the instance in Kubernetes.
 type Node struct {
 	// Asked is false without access to Kubernetes.
 	Asked bool
-	// Error says why there was no answer.
+	// Error is set if Kubernetes did not answer.
 	Error string
-	// Ready is false for instances that never joined, too: from those no pod can be moved.
+	// Ready is set if the node is Ready. It is also false for an instance that never joined.
 	Ready bool
-	// Drained is set when this reconcile has taken a step in moving pods away; Left is what remains.
+	// Drained is set once this reconcile has performed a drain step. Left describes the pods that remain.
 	Drained bool
 	Left    condition.Condition
 }
 
-// A Verb is what is done with a control-plane node.
+// A Verb names the action of a move.
 type Verb string
 
-// The verbs of control-plane nodes, in the order in which they come.
+// The verbs, in the order in which they are used.
 const (
 	// TakeBackup takes a snapshot of the etcd clusters that lack one.
 	TakeBackup Verb = "snapshot"
 	// Settle writes the settings of the group, and pins it to the template that is wanted.
 	Settle Verb = "settle"
-	// Begin marks the instance: from here on it counts as in progress, also for another process.
+	// Begin tags the instance as leaving. From then on its zone counts as in progress, also for other processes.
 	Begin Verb = "begin"
 	// Deregister takes the instance out of its load balancers.
 	Deregister Verb = "deregister"
-	// Drain takes one step in moving pods away.
+	// Drain performs one step of draining the node.
 	Drain Verb = "drain"
-	// TransferLeadership moves leadership of etcd away.
+	// TransferLeadership moves etcd leadership to a member on another instance.
 	TransferLeadership Verb = "transfer leadership"
-	// CheckAgain observes anew, and asks the gate right before the end.
+	// CheckAgain observes the control plane and checks the quorum gate again, just before the termination.
 	CheckAgain Verb = "check again"
-	// Terminate ends the instance; its group makes another.
+	// Terminate terminates the instance. Its group launches a replacement.
 	Terminate Verb = "terminate"
 	// Release undoes Begin, Deregister and Drain.
 	Release Verb = "release"
 )
 
-// A Move is the next thing to do with a control-plane node. Without a verb there is something to wait for; with
-// neither, nothing is left to do.
+// A Move is the next action for a control-plane node. If Verb is empty, Wait is the reason to wait. If both are empty, nothing
+// is left to do.
 type Move struct {
 	Verb Verb
 	Wait condition.Condition
 }
 
-// Next decides. It is asked again after each move, with what the move changed. The process may die after any move: the
-// next one decides from what AWS and Kubernetes say.
+// Next returns the next move. The caller executes it, updates the facts, and calls Next again.
 func (r Replacement) Next() Move {
 	switch {
 	case r.Ended:
 		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
 	case r.Down:
-		return r.abandon()
-	case r.Leaving && (r.stranded() || r.LeaderStuck()):
+		return r.nextForDownNode()
+	case r.Leaving && (r.mustReturnToService() || r.LeaderStuck()):
 		return Move{Verb: Release}
 	case r.LeaderStuck():
 		return Move{Wait: r.Transfer.Failure}
@@ -143,51 +144,53 @@ func (r Replacement) Next() Move {
 		return Move{Verb: Settle}
 	case r.ID == "":
 		return Move{}
-	case r.backupMissing().Code != "":
-		return Move{Wait: r.backupMissing()}
+	case r.missingBackup().Code != "":
+		return Move{Wait: r.missingBackup()}
 	case !r.Settled:
 		return Move{Verb: Settle}
 	}
-	return r.takeOut()
+	return r.nextToTakeOutOfService()
 }
 
-// abandon is the way of a node that is down: it has no clients to move, and no leadership.
-func (r Replacement) abandon() Move {
+// nextForDownNode returns the next move for a node whose etcd members are all down. It has no clients to move, and no
+// leadership.
+func (r Replacement) nextForDownNode() Move {
 	switch {
 	case r.canBackUp():
 		return Move{Verb: TakeBackup}
 	case !r.Open:
 		return Move{Wait: r.Closed}
-	case r.backupMissing().Code != "":
-		return Move{Wait: r.backupMissing()}
+	case r.missingBackup().Code != "":
+		return Move{Wait: r.missingBackup()}
 	case !r.Sure:
 		return Move{Verb: CheckAgain}
 	}
 	return Move{Verb: Terminate}
 }
 
-// takeOut goes on when all agree that the instance may go.
-func (r Replacement) takeOut() Move {
-	lone := r.lone()
+// nextToTakeOutOfService returns the next move once the gate is open, the snapshots are fresh and the group is updated. It tags,
+// deregisters and drains the instance.
+func (r Replacement) nextToTakeOutOfService() Move {
+	dependentBalancer := r.findDependentBalancer()
 	switch {
-	case lone != "" && !r.Leaving:
-		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", lone)}
+	case dependentBalancer != "" && !r.Leaving:
+		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
 	case !r.Leaving:
 		return Move{Verb: Begin}
 	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.SentClientsBy):
-		return Move{Verb: Deregister} // an only one serves to its end: it answers for the pods that are moved from it
-	case r.Node.movable() && !r.Node.Drained:
+		return Move{Verb: Deregister} // a single node stays registered: its own drain needs its API server
+	case r.Node.isDrainable() && !r.Node.Drained:
 		return Move{Verb: Drain}
 	}
-	if wait := r.unfinished(); wait.Code != "" {
+	if wait := r.pendingDrains(); wait.Code != "" {
 		return Move{Wait: wait}
 	}
-	return r.finish()
+	return r.nextToTerminate()
 }
 
-// finish moves leadership away from an instance that is out of service, and terminates it. A broken one is terminated even if
-// it cannot be relieved of leadership: an election costs less than a node that is never repaired.
-func (r Replacement) finish() Move {
+// nextToTerminate returns the next move for an instance that is out of service: transfer leadership, check again, terminate. A
+// broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
+func (r Replacement) nextToTerminate() Move {
 	if r.Transfer.Failure.Code != "" && r.Repair {
 		r.HandedOver = true
 		r.Leads = false
@@ -210,28 +213,32 @@ func (r Replacement) LeaderStuck() bool {
 	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.Repair
 }
 
-// stranded reports that an instance on its way out is needed again: another control-plane node is broken, which is
-// repaired first and needs all the others, or no other node serves clients any more.
-func (r Replacement) stranded() bool {
+// mustReturnToService reports whether a leaving instance is needed again. Either another control-plane node is broken, and its
+// repair needs all other nodes, or no other node serves clients any more.
+func (r Replacement) mustReturnToService() bool {
 	if !r.Open && r.OtherBroken != "" {
 		return true
 	}
-	return !r.Unhealthy && r.forsaken() && !(r.Downtime && r.Open)
+	downtimeAllowed := r.Downtime && r.Open
+	return !r.Unhealthy && r.hasBalancerWithoutOtherTargets() && !downtimeAllowed
 }
 
-// forsaken reports that some load balancer has no other healthy instance.
-func (r Replacement) forsaken() bool {
+// hasBalancerWithoutOtherTargets reports whether some load balancer has no other healthy instance.
+func (r Replacement) hasBalancerWithoutOtherTargets() bool {
 	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.Others == 0 })
 }
 
-// SentClientsBy reports whether a load balancer may send clients to the instance. In a roll every one may: an instance
-// that is still booting becomes healthy at any moment. In a repair, one that finds it unhealthy stays a witness until the end.
+// SentClientsBy reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a
+// rollout every registration counts, because a booting instance can become healthy at any moment. In a repair, an unhealthy
+// target stays registered, so that its health check remains available as evidence.
 func (r Replacement) SentClientsBy(b Balancer) bool {
-	return b.State == Registered && (b.Serves || !r.Unhealthy || !r.Repair)
+	keepsHealthCheck := r.Repair && r.Unhealthy && !b.Serves
+	return b.State == Registered && !keepsHealthCheck
 }
 
-// lone is the load balancer that has no other node to serve its clients.
-func (r Replacement) lone() string {
+// findDependentBalancer returns the name of a load balancer whose only healthy target is this instance, or "". It returns "" for
+// a single-node control plane.
+func (r Replacement) findDependentBalancer() string {
 	for _, b := range r.Balancers {
 		if b.Serves && b.Others == 0 && !r.Downtime {
 			return b.Name
@@ -240,7 +247,8 @@ func (r Replacement) lone() string {
 	return ""
 }
 
-func (r Replacement) at(s State) string {
+// findBalancerInState returns the name of the first load balancer at which the instance has the given state, or "".
+func (r Replacement) findBalancerInState(s State) string {
 	for _, b := range r.Balancers {
 		if b.State == s {
 			return b.Name
@@ -249,11 +257,13 @@ func (r Replacement) at(s State) string {
 	return ""
 }
 
+// canBackUp reports whether some etcd cluster needs a snapshot that can be started now.
 func (r Replacement) canBackUp() bool {
 	return slices.ContainsFunc(r.Backups, func(b Backup) bool { return !b.Fresh && b.Pending == "" && b.From != "" })
 }
 
-func (r Replacement) backupMissing() condition.Condition {
+// missingBackup returns the reason to wait for the first etcd cluster without a fresh snapshot, or the zero condition.
+func (r Replacement) missingBackup() condition.Condition {
 	for _, b := range r.Backups {
 		switch {
 		case b.Fresh:
@@ -266,21 +276,25 @@ func (r Replacement) backupMissing() condition.Condition {
 	return condition.Condition{}
 }
 
-// movable nodes have pods that can be moved: a kubelet that fell silent ends none.
-func (n Node) movable() bool { return n.Asked && n.Error == "" && n.Ready }
+// isDrainable reports whether the node's pods can be evicted. That needs Kubernetes to answer, and a kubelet that can stop them.
+func (n Node) isDrainable() bool { return n.Asked && n.Error == "" && n.Ready }
 
-// unfinished says what an instance that is out of service is still waited for.
-func (r Replacement) unfinished() condition.Condition {
+// pendingDrains returns what must still drain before the termination: load balancer connections and pods. It is zero if nothing
+// must.
+func (r Replacement) pendingDrains() condition.Condition {
 	var waits []condition.Condition
-	if name := r.at(Draining); name != "" {
+	if name := r.findBalancerInState(Draining); name != "" {
 		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
 	}
+	// Do not wait for Kubernetes to answer if this instance may be the reason that it does not.
+	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(Out) != ""
+	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered
 	switch {
 	case r.Node.Left.Code == condition.DrainOverdue:
 		return r.Node.Left
 	case r.Node.Left.Code != "":
 		waits = append(waits, r.Node.Left)
-	case r.Node.Error != "" && !r.Unhealthy && !(r.Downtime && r.at(Out) != ""): // the instance itself may be why there is no answer
+	case r.Node.Error != "" && !mayCauseAPIOutage:
 		waits = append(waits, condition.Of(condition.DrainUnknown, "instance", r.ID, "zone", r.Zone, "why", r.Node.Error))
 	}
 	return condition.Join(waits)

@@ -1,4 +1,4 @@
-// Package maintenance answers: when is etcd compacted and defragmented?
+// Package maintenance compacts and defragments etcd.
 //
 // It runs after repairs and before the plan. The rules are in apply/controlplane, beside the quorum gate that they use.
 package maintenance
@@ -13,7 +13,8 @@ import (
 // Operation frees space in etcd.
 type Operation struct{ *scope.Scope }
 
-// Run also reports the state of etcd. It does nothing unless the repair operation has observed the control plane.
+// Run performs the etcd maintenance that is due, and adds the state of etcd to the report. It does nothing unless the repair
+// operation has observed the control plane.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	before := o.ControlPlane.Seen()
 	if before == nil {

@@ -1,6 +1,6 @@
-// Package member answers: how do the etcd members of a control-plane node get new volumes?
+// Package member replaces the etcd members of a control-plane node by giving them new volumes.
 //
-// See ADR 46. apply/controlplane decides when the node may go.
+// See ADR 46. apply/controlplane decides when the node may be removed.
 package member
 
 import (
@@ -26,21 +26,21 @@ import (
 // Operation replaces etcd members.
 type Operation struct{ *scope.Scope }
 
-// Handles takes the steps that replace an etcd volume.
+// Handles reports whether the change replaces an etcd volume.
 func (o Operation) Handles(c diff.Change) bool { return c.Member != nil }
 
 // RunStep gives the etcd members of one control-plane node new, empty volumes (ADR 46). The step of the node's first
 // volume does that for all of them:
 //
-//  1. The node is taken out of service behind the gate.
+//  1. The node is taken out of service, once the quorum gate allows it.
 //  2. Its group is set to zero, and its instance is terminated.
-//  3. The volumes are retired. Until here a revert of the commit brings the old members back.
+//  3. The volumes are retired. Before this point, reverting the commit restores the old members.
 //  4. New volumes are created, and the group, or its successor, launches an instance.
 //
-// After a crash before 3 the next plan has the same step. After 3 it has the creations and changes that are left.
+// After a crash before stage 3, the next plan has the same step. After stage 3, it has the remaining creations and changes.
 func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
 	m := *s.Change.Member
-	if err := o.checkBootedManagers(ctx, m.From.Ref()); err != nil {
+	if err := o.checkRunningEtcdManagers(ctx, m.From.Ref()); err != nil {
 		return err
 	}
 	volumes := o.Plan.ReplacedVolumes(m.From.Ref())
@@ -53,8 +53,9 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 	out.Verdict = result.Verdict
 	out.Acted = result.Acted
 	if !removed {
-		if m.From.Min == 0 && result.Verdict != nil && result.Verdict.Answer != quorum.Proceed {
-			// An earlier attempt stopped half way, and now the members may be needed for quorum.
+		gateClosed := result.Verdict != nil && result.Verdict.Answer != quorum.Proceed
+		if m.From.Min == 0 && gateClosed {
+			// An earlier attempt left the group at zero. Start it again, because its members may be needed for quorum.
 			out.Acted = true
 			return cmp.Or(o.startGroup(ctx, m.From, m.From.Subnets), err)
 		}
@@ -66,9 +67,10 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 	return condition.Wait(condition.Of(condition.MemberRejoins, "from", m.From.Zones[0], "to", m.To.Zones[0]))
 }
 
-// checkBootedManagers covers what the plan cannot see: a node that has yet to be rolled runs an older etcd-manager than its
-// group's files name.
-func (o Operation) checkBootedManagers(ctx context.Context, leaving topology.Ref) error {
+// checkRunningEtcdManagers returns an error if another control-plane node runs an etcd-manager that is too old for a member
+// replacement. The plan cannot check this: a node that has not been rolled yet runs an older version than its group's current
+// boot files name.
+func (o Operation) checkRunningEtcdManagers(ctx context.Context, leaving topology.Ref) error {
 	for _, group := range topology.ControlPlaneGroups(o.Have) {
 		for _, m := range topology.Members(group.Ref(), o.Instances) {
 			if group.Ref() == leaving || m.Template == group.Template {
@@ -93,6 +95,7 @@ func (o Operation) checkBootedManagers(ctx context.Context, leaving topology.Ref
 	return nil
 }
 
+// removeMembers scales the group to zero, terminates its instances, and retires its etcd volumes.
 func (o Operation) removeMembers(ctx context.Context, group topology.AutoScalingGroup, volumes []diff.Change, removal controlplane.Removal) error {
 	if err := o.Nodes.WithoutDrain().SetDesiredToZero(ctx, group.Name); err != nil {
 		return err
@@ -104,7 +107,7 @@ func (o Operation) removeMembers(ctx context.Context, group topology.AutoScaling
 	var ids []string
 	for _, i := range live.Instances {
 		ids = append(ids, i.ID)
-		// In a dead zone this may fail for hours. terminateStale goes on with it.
+		// In a zone that is down, this may fail for hours. terminateStale retries it in later reconciles.
 		if err := o.terminateNow(ctx, group.Name, i); err != nil && !removal.Down {
 			return err
 		}
@@ -126,7 +129,8 @@ func (o Operation) removeMembers(ctx context.Context, group topology.AutoScaling
 	return nil
 }
 
-// terminateNow terminates an instance without waiting for lifecycle hooks, during which its members would go on running.
+// terminateNow terminates an instance without waiting for lifecycle hooks, because its etcd members would keep running during
+// a hook.
 func (o Operation) terminateNow(ctx context.Context, group string, i controlplane.GroupInstance) error {
 	if group != "" && repair.Counts(i.Lifecycle) {
 		return o.Nodes.WithoutDrain().TerminateInGroup(ctx, i.ID)
@@ -134,8 +138,8 @@ func (o Operation) terminateNow(ctx context.Context, group string, i controlplan
 	return o.Nodes.WithoutDrain().Terminate(ctx, i.ID)
 }
 
-// addMembers does in the same step what the next plan would ask for, so that a pause or the end of a maintenance window does
-// not leave the control plane a node short.
+// addMembers creates the new volumes and starts the group. It does not leave that to the next plan, so that a pause or the end
+// of a maintenance window cannot leave the control plane one node short.
 func (o Operation) addMembers(ctx context.Context, m diff.MemberReplacement, volumes []diff.Change) error {
 	for _, c := range volumes {
 		if err := o.Resources.Create(ctx, c.Want); err != nil {
@@ -148,7 +152,8 @@ func (o Operation) addMembers(ctx context.Context, m diff.MemberReplacement, vol
 	return o.Resources.Create(ctx, m.To)
 }
 
-// startGroup has a group that was set to zero launch one instance in the subnets, from the template that is known to work.
+// startGroup makes a group that was scaled to zero launch one instance in the given subnets. The group keeps its current
+// launch template, which is known to work.
 func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGroup, subnets []topology.Ref) error {
 	var subnetIDs []string
 	if !slices.Equal(subnets, group.Subnets) {
@@ -160,24 +165,27 @@ func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGro
 			subnetIDs = append(subnetIDs, id)
 		}
 	}
-	return o.Resources.Groups.Start(o.withPermitsWithout(ctx, ""), group, 1, subnetIDs)
+	return o.Resources.Groups.Start(o.withStalePermits(ctx, ""), group, 1, subnetIDs)
 }
 
-func (o Operation) withPermitsWithout(ctx context.Context, instance string) context.Context {
+// withStalePermits returns a context that issues a permit only if etcd has a majority without the instance, whose members were
+// replaced. instance is empty for a call on its group.
+func (o Operation) withStalePermits(ctx context.Context, instance string) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return o.ControlPlane.PermitStale(ctx, instance)
 	})
 }
 
-// Run removes what outlives a replaced member: its alarm, and an instance that AWS could not terminate.
+// Run cleans up after replaced members: it disarms their etcd alarms, and terminates instances that AWS could not terminate
+// earlier.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
-	seen := o.ControlPlane.Seen()
-	if len(o.RetiredVolumes) == 0 || seen == nil {
+	status := o.ControlPlane.Seen()
+	if len(o.RetiredVolumes) == 0 || status == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
 	defer cancel()
-	report.Repairs = append(report.Repairs, o.ControlPlane.DisarmOrphanedAlarms(ctx, *seen)...)
+	report.Repairs = append(report.Repairs, o.ControlPlane.DisarmOrphanedAlarms(ctx, *status)...)
 	for _, m := range o.Instances {
 		stale := slices.ContainsFunc(o.RetiredVolumes, func(v topology.RetiredVolume) bool { return slices.Contains(strings.Fields(v.Instance), m.ID) })
 		if stale && m.State != "shutting-down" {
@@ -187,16 +195,18 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	return false
 }
 
-// terminateStale only waits if AWS refuses: that is to be expected while a zone is down.
+// terminateStale terminates an instance whose etcd members were replaced. If AWS refuses, it reports a wait rather than a
+// failure, because that is expected while a zone is down.
 func (o Operation) terminateStale(ctx context.Context, m topology.Instance) controlplane.Repair {
-	ctx = o.withPermitsWithout(ctx, m.ID)
+	ctx = o.withStalePermits(ctx, m.ID)
 	reason := condition.Of(condition.StaleInstance, "instance", m.ID, "zone", m.Zone)
 	err := o.terminateNow(ctx, m.Group.Name, controlplane.GroupInstance{ID: m.ID, Lifecycle: m.Lifecycle})
 	if err != nil {
 		reason = reason.Suffix(": " + step.ReasonOf(err).String())
 	}
 	if _, wanted := o.Want.Get(m.Group); err != nil && wanted && repair.Counts(m.Lifecycle) {
-		// Its group launches no successor while it counts this one. If that fails too, the next reconcile tries again.
+		// The group launches no replacement while the instance is its member. If detaching fails too, the next reconcile
+		// retries.
 		_ = o.Nodes.WithoutDrain().Detach(ctx, m.Group.Name, m.ID)
 	}
 	o.ControlPlane.Changed()

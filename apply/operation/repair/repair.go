@@ -1,6 +1,6 @@
-// Package repair answers: what is done about groups that are broken, or whose rollout has halted?
+// Package repair replaces broken nodes, and rolls back groups whose rollout has halted.
 //
-// It runs in every mode that may write, before any step of the plan. The decisions are those of apply/controlplane/repair.
+// It runs in every mode that may write, before any step of the plan. apply/controlplane/repair makes the decisions.
 package repair
 
 import (
@@ -22,17 +22,18 @@ import (
 // Operation repairs nodes, and rolls back halted groups.
 type Operation struct{ *scope.Scope }
 
-// Run observes the cluster's health, also for the operations that follow.
+// Run observes the cluster's health, which later operations also use, and performs the repairs that are due.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	o.ObserveHealth(ctx)
-	report.Repairs = append(o.PrepareGroups(ctx), o.repair(ctx)...)
+	report.Repairs = append(o.PrepareGroups(ctx), o.repairGroups(ctx)...)
 	report.Halted = o.ControlPlane.Halted()
 	report.Superseded = !o.Proceeds() && len(o.Proposed.EndedHalts) > 0
 	return false
 }
 
-// repair takes control-plane nodes first: workers can only be judged by a control plane that is ready.
-func (o Operation) repair(ctx context.Context) []controlplane.Repair {
+// repairGroups repairs the control plane first and then the workers, because workers can only be assessed while the control
+// plane is ready.
+func (o Operation) repairGroups(ctx context.Context) []controlplane.Repair {
 	if ctx.Err() != nil || !o.HasControlPlane() || o.Plan.EndsCluster() {
 		return nil
 	}
@@ -40,76 +41,79 @@ func (o Operation) repair(ctx context.Context) []controlplane.Repair {
 	defer cancel()
 	repairs, err := o.ControlPlane.Repair(ctx)
 	if err != nil {
-		return nil // whatever comes next asks the same, and tells
+		return nil // a later operation makes the same observation, and reports the error
 	}
-	seen := o.ControlPlane.Seen()
-	if seen.ReadOnly() {
+	status := o.ControlPlane.Seen()
+	if status.ReadOnly() {
 		return repairs // no worker can join, be drained or be uncordoned
 	}
-	repairs = append(repairs, o.ControlPlane.Follow(ctx, o.JudgeWorkers(ctx, seen.Ready()), o.repairWorkers)...)
+	repairs = append(repairs, o.ControlPlane.Follow(ctx, o.JudgeWorkers(ctx, status.Ready()), o.repairWorkers)...)
 	if o.Proceeds() && !o.ControlPlane.Halted() {
 		repairs = append(repairs, controlplane.NotReleased(o.Nodes.TaintStale(ctx))...)
 	}
 	return repairs
 }
 
-// repairWorkers does what was advised about a group of workers.
-func (o Operation) repairWorkers(ctx context.Context, j controlplane.Judgement) controlplane.Repair {
+// repairWorkers applies one repair decision to a worker group.
+func (o Operation) repairWorkers(ctx context.Context, decision controlplane.Judgement) controlplane.Repair {
 	var err error
-	done := controlplane.Repair{Advice: j.Advice, Acted: true}
-	switch j.Advice.Verb {
+	done := controlplane.Repair{Advice: decision.Advice, Acted: true}
+	switch decision.Advice.Verb {
 	case repair.End:
-		err = o.Nodes.ReplaceUnjoined(ctx, j.Group, j.Advice.Instance, func(ctx context.Context) error {
-			return o.ControlPlane.MarkEnded(ctx, j.Facts, j.Advice.Instance)
+		err = o.Nodes.ReplaceUnjoined(ctx, decision.Group, decision.Advice.Instance, func(ctx context.Context) error {
+			return o.ControlPlane.MarkEnded(ctx, decision.Facts, decision.Advice.Instance)
 		})
 	case repair.Return:
-		done.Acted, err = o.Nodes.RollBack(ctx, j.Group)
+		done.Acted, err = o.Nodes.RollBack(ctx, decision.Group)
 	default:
-		return o.ControlPlane.Do(ctx, j)
+		return o.ControlPlane.Do(ctx, decision)
 	}
 	return done.With(err)
 }
 
-// JudgeWorkers judges the groups that carry no members. Without a whole control plane, or while the cluster
-// is paused, no instance of theirs is touched.
-func (o Operation) JudgeWorkers(ctx context.Context, whole bool) iter.Seq[controlplane.Judgement] {
+// JudgeWorkers yields a repair decision for each existing group without etcd members. No instance is replaced unless the whole
+// control plane is ready, or while the cluster is paused.
+func (o Operation) JudgeWorkers(ctx context.Context, controlPlaneReady bool) iter.Seq[controlplane.Judgement] {
 	return func(yield func(controlplane.Judgement) bool) {
 		nodes, nodesErr := o.Health.Nodes()
-		whole := whole && nodesErr == nil
+		controlPlaneReady := controlPlaneReady && nodesErr == nil
 		for _, group := range topology.Of[topology.AutoScalingGroup](o.Want) {
 			have, exists := o.Have.Get(group.Ref())
 			if group.Role == topology.ControlPlane || !exists {
 				continue
 			}
-			facts, err := o.workerFacts(ctx, have, group, nodes, whole)
-			j := controlplane.NotJudged(group, err)
+			facts, err := o.gatherGroupFacts(ctx, have, group, nodes, controlPlaneReady)
+			decision := controlplane.NotJudged(group, err)
 			if err == nil {
-				j = o.ControlPlane.RequireImage(ctx, controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()})
+				decision = o.ControlPlane.RequireImage(ctx, controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()})
 			}
-			if j.Advice.Verb == repair.End && o.Paused.Code != "" {
-				j.Advice.Verb, j.Advice.Reason = repair.Wait, j.Advice.Reason.Suffix("; it is not replaced while the cluster is paused").By(condition.Author)
+			if decision.Advice.Verb == repair.End && o.Paused.Code != "" {
+				decision.Advice.Verb = repair.Wait
+				decision.Advice.Reason = decision.Advice.Reason.Suffix("; it is not replaced while the cluster is paused").By(condition.Author)
 			}
-			if !yield(j) {
+			if !yield(decision) {
 				return
 			}
 		}
 	}
 }
 
-// workerFacts goes by what the plan was made from, and checks the group only if something is wrong.
-func (o Operation) workerFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, whole bool) (repair.Workers, error) {
+// gatherGroupFacts collects the facts for the repair decision about a worker group. It uses the observation that the plan was
+// made from, and reads the group from AWS only if something is wrong or the group has marks.
+func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, controlPlaneReady bool) (repair.Workers, error) {
 	pinned, _ := have.(topology.AutoScalingGroup)
 	limit := o.Rolling[group.Ref()].RecoveryLimit()
-	facts := repair.Workers{Judged: whole, LeftToOwner: o.Rolling[group.Ref()].SurgeOnly, Needed: o.MinSize(group)}
+	facts := repair.Workers{Judged: controlPlaneReady, LeftToOwner: o.Rolling[group.Ref()].SurgeOnly, Needed: o.MinSize(group)}
+	expectNode := len(nodes) > 0 && group.Role != topology.Bastion
 	for _, m := range o.Instances {
 		if m.Group == group.Ref() && !m.Warm() || m.Detached == group.Ref() {
-			node, known := nodes[m.ID]
-			facts.Instances = append(facts.Instances, asWorker(m, group, pinned, node, known, len(nodes) > 0 && group.Role != topology.Bastion, limit))
+			node, hasNode := nodes[m.ID]
+			facts.Instances = append(facts.Instances, newWorkerFacts(m, group, pinned, node, hasNode, expectNode, limit))
 		}
 	}
 	marks := o.Marks[group.Ref()]
-	well := o.CountInService(group.Ref()) >= facts.Needed && !slices.ContainsFunc(facts.Instances, func(m repair.Worker) bool { return !m.Joined })
-	if well && len(marks) == 0 {
+	healthy := o.CountInService(group.Ref()) >= facts.Needed && !slices.ContainsFunc(facts.Instances, func(m repair.Worker) bool { return !m.Joined })
+	if healthy && len(marks) == 0 {
 		facts.Group = repair.Group{Ref: group.Ref(), Limit: limit}
 		return facts, nil
 	}
@@ -123,7 +127,7 @@ func (o Operation) workerFacts(ctx context.Context, have topology.Resource, grou
 		if facts.Suspect(m) {
 			others, err := o.ControlPlane.WorkerWitnesses(ctx, group, m.ID)
 			if err != nil {
-				return facts, err // a load balancer that was not heard may call it healthy
+				return facts, err // a load balancer that could not be read might report the instance as healthy
 			}
 			facts.Instances[i].Witnesses = append(m.Witnesses, others...)
 		}
@@ -134,26 +138,28 @@ func (o Operation) workerFacts(ctx context.Context, have topology.Resource, grou
 	return facts, err
 }
 
-// asWorker judges an instance by its node; without Kubernetes only one that AWS has not put into service
-// counts as not joined. An instance that a user took out of service for a while is left alone.
-func asWorker(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, known, asked bool, limit time.Duration) repair.Worker {
+// newWorkerFacts describes one instance for the repair rules. If expectNode is set, the instance is assessed by its Kubernetes
+// node. Otherwise it counts as not joined only while it is pending in AWS. An instance that a user has temporarily taken out
+// of service counts as joined, so it is not replaced.
+func newWorkerFacts(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, hasNode, expectNode bool, limit time.Duration) repair.Worker {
 	w := repair.Worker{
 		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(), Draining: !node.Draining.IsZero(),
 		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), Why: "is " + m.State + " and " + m.Lifecycle,
 	}
 	if node.Ready {
 		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Healthy, Why: "its node is ready"}}
-	} else if asked {
+	} else if expectNode {
 		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Unhealthy}}
 	}
-	if !asked || !m.InService() {
+	if !expectNode || !m.InService() {
 		return w
 	}
-	early := node.Since.IsZero() || node.Since.Before(m.Launched.Add(limit))
-	w.Ready = known && node.Ready
-	w.Joined = known && (node.Ready || !early)
+	// A node that became unready within the time limit after its launch is treated as if it had never joined.
+	failedEarly := node.Since.IsZero() || node.Since.Before(m.Launched.Add(limit))
+	w.Ready = hasNode && node.Ready
+	w.Joined = hasNode && (node.Ready || !failedEarly)
 	switch {
-	case !known:
+	case !hasNode:
 		w.Why = "has no node in Kubernetes"
 	case !node.Ready:
 		w.Why = "has a node that is not ready: " + node.Reason

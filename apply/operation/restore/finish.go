@@ -15,8 +15,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planFence follows when etcd-manager has deleted all commands, which it does after it has copied the last key. It records what
-// [restore.Membership.Fence] says, by ID, so that no successor is taken for its predecessor.
+// planFence decides which instances and volumes must be replaced after the restore, and saves them; see
+// [restore.Membership.Fence]. It runs once etcd-manager has deleted all commands, which it does after copying the last key. It
+// records IDs, so that a replacement is never mistaken for its predecessor.
 func (s *restorer) planFence(ctx context.Context) error {
 	status, err := s.awaitQuorum(ctx)
 	if err != nil {
@@ -25,7 +26,7 @@ func (s *restorer) planFence(ctx context.Context) error {
 	for _, n := range status.Nodes {
 		isHealthy := !slices.ContainsFunc(n.Members, func(m controlplane.Member) bool { return m.Health != quorum.Healthy })
 		if n.Instance != "" && !isHealthy && s.Now().Sub(n.Launched) < deadZoneWait {
-			return s.wait(condition.Of(condition.RestoreFencing, "what", "the node in "+n.Zone+" to join"), s.Stopped)
+			return s.waitOrEscalate(condition.Of(condition.RestoreFencing, "what", "the node in "+n.Zone+" to join"), s.Stopped)
 		}
 	}
 	fence := restore.Fence{At: s.Now(), Volumes: map[topology.Ref]string{}}
@@ -48,19 +49,19 @@ func (s *restorer) planFence(ctx context.Context) error {
 		return err
 	}
 	for _, i := range instances {
-		id := i.ID
-		stays := slices.ContainsFunc(status.Nodes, func(n controlplane.Node) bool { return n.Instance == id && !slices.Contains(replaced, n.Group) })
+		stays := slices.ContainsFunc(status.Nodes, func(n controlplane.Node) bool { return n.Instance == i.ID && !slices.Contains(replaced, n.Group) })
 		if !stays && i.Role == topology.ControlPlane {
-			fence.Instances = append(fence.Instances, id)
+			fence.Instances = append(fence.Instances, i.ID)
 		}
 	}
 	s.Fence = fence
 	return s.SaveRestore(ctx, s.Restore)
 }
 
-// enforceFence returns nil once no instance of the fence runs. Their groups launch successors, which find no command.
+// enforceFence retires the fenced volumes and terminates the fenced instances. It returns nil once none of them runs. Their
+// groups launch replacements, which find no restore command.
 func (s *restorer) enforceFence(ctx context.Context) error {
-	for _, v := range topology.EtcdVolumes(s.Have) { // first, or a successor would attach it
+	for _, v := range topology.EtcdVolumes(s.Have) { // volumes first, or a replacement instance would attach them
 		if id := s.Fence.Volumes[v.Ref()]; id != "" && id == s.Bindings[v.Ref()] {
 			if err := s.Resources.RetireVolume(ctx, id, v, "its member did not join during a restore", nil); err != nil {
 				return err
@@ -76,39 +77,43 @@ func (s *restorer) enforceFence(ctx context.Context) error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return s.wait(condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.Some(left, 3, ", ")), s.Fence.At)
+	return s.waitOrEscalate(condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.Some(left, 3, ", ")), s.Fence.At)
 }
 
-// terminateAll returns the instances that must still be waited for. One that EC2 has been shutting down since long is in a zone that
-// is down, and never runs again.
-func (s *restorer) terminateAll(ctx context.Context, instances []topology.Instance, since time.Time) (left []string, err error) {
+// terminateAll terminates the instances, and returns the IDs of those that must still be waited for. An instance that is still
+// shutting down deadZoneWait after since is left out: its zone is down, and it will never run again.
+func (s *restorer) terminateAll(ctx context.Context, instances []topology.Instance, since time.Time) (pending []string, err error) {
 	for _, i := range instances {
-		id := i.ID
 		if i.State != "shutting-down" {
-			err = errors.Join(err, s.Nodes.WithoutDrain().Terminate(ctx, id))
+			err = errors.Join(err, s.Nodes.WithoutDrain().Terminate(ctx, i.ID))
 		} else if s.Now().Sub(since) > deadZoneWait {
 			continue
 		}
-		left = append(left, id)
+		pending = append(pending, i.ID)
 	}
-	return left, err
+	return pending, err
 }
 
+// awaitQuorum observes the control plane, and returns a [*condition.WaitError] unless every restored etcd cluster has a
+// healthy majority.
 func (s *restorer) awaitQuorum(ctx context.Context) (controlplane.Status, error) {
 	status, err := s.ControlPlane.Observe(ctx, s.Have)
 	if err != nil {
 		return status, err
 	}
 	for _, b := range s.Backups {
-		if listed, healthy := status.MemberNames(b.Etcd); 2*len(healthy) <= len(listed) || len(listed) == 0 {
-			return status, s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", b.Etcd), s.Stopped)
+		listed, healthy := status.MemberNames(b.Etcd)
+		hasMajority := len(listed) > 0 && 2*len(healthy) > len(listed)
+		if !hasMajority {
+			return status, s.waitOrEscalate(condition.Of(condition.RestoreNoQuorum, "etcd", b.Etcd), s.Stopped)
 		}
 	}
 	return status, nil
 }
 
-// finish fences off the managers that may remember the command, and compares the result with the backup.
-func (s *restorer) finish(ctx context.Context, out *step.Outcome) error {
+// finishRestore replaces the nodes whose etcd-manager may still have the restore command cached, compares the restored data
+// with the backup, and records the restore as finished.
+func (s *restorer) finishRestore(ctx context.Context, out *step.Outcome) error {
 	if s.Fence.At.IsZero() {
 		if err := s.planFence(ctx); err != nil {
 			return err
@@ -123,7 +128,7 @@ func (s *restorer) finish(ctx context.Context, out *step.Outcome) error {
 	}
 	restored, err := s.Config.FinishRestore(ctx, status.EtcdCluster("main"), s.Sample)
 	if err != nil {
-		return s.wait(condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": "+err.Error()), s.Stopped)
+		return s.waitOrEscalate(condition.Of(condition.RestoreNoQuorum, "etcd", "main").Suffix(": "+err.Error()), s.Stopped)
 	}
 	s.Phase = restore.Finished
 	s.Finished = s.Now()

@@ -1,7 +1,8 @@
-// Package restore answers: how is etcd restored from a backup?
+// Package restore restores etcd from a backup.
 //
-// It continues the restore that is on record; see apply/restore and ADRs 44 and 51. Nothing is validated, repaired or
-// drained meanwhile, because there is no API. A pause does not stop it: the only safe point is its end.
+// It continues the recorded restore; see apply/restore and ADRs 44 and 51. Nothing is validated, repaired or drained
+// meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the only safe point is its
+// end.
 package restore
 
 import (
@@ -32,24 +33,26 @@ const (
 	// deadZoneWait is how long a restore waits for a node that may be in a zone that is down. It is
 	// twice the time that a node normally takes to boot or to shut down.
 	deadZoneWait = 4 * time.Minute
-	// restoreOverdue is when a restore asks for an operator. The documented manual restore took 13 minutes.
+	// restoreOverdue is how long a phase may take before an operator is asked to step in. The documented manual restore took
+	// 13 minutes.
 	restoreOverdue = 30 * time.Minute
-	// queuedFor is how long a queued restore may wait. It outlasts a lease and a drift interval; after that, the operator has moved on.
-	queuedFor = 15 * time.Minute
+	// maxQueueTime is how long a restore may stay queued. It is longer than a lease and a drift interval. After that, the
+	// operator probably no longer expects the restore.
+	maxQueueTime = 15 * time.Minute
 )
 
 // Operation restores etcd.
 type Operation struct{ *scope.Scope }
 
-// A restorer takes a copy of the record as far as it goes now.
+// A restorer advances a copy of the restore record as far as is possible in one reconcile.
 type restorer struct {
 	*scope.Scope
 	restore.Restore
-	// recovered is set if etcd was found with quorum, and the restore was canceled for that.
+	// recovered is set if the restore was canceled because etcd has quorum again.
 	recovered *controlplane.Status
 }
 
-// Run is exclusive while a restore is in progress.
+// Run advances the restore that is in progress. It is exclusive in that case, and otherwise does nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.Restore.InProgress() {
 		return false
@@ -63,7 +66,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	case !o.Proceeds():
 	case s.Phase == restore.Restoring: // new instances get the templates of the commit, and a lost VPC is created again
 		report.Outcomes = o.RunSteps(ctx, o.Steps)
-	case s.Phase == restore.Queued && !s.findSubnets():
+	case s.Phase == restore.Queued && !s.resolveSubnets():
 		report.Outcomes = o.RunSteps(ctx, slices.DeleteFunc(slices.Clone(o.Steps), func(next order.Step) bool { return !next.Prepares }))
 	}
 	out := o.Runner.RunOne(ctx, restore.Ref(o.Config.Cluster), diff.Replace, phase)
@@ -81,10 +84,11 @@ func (s *restorer) withPermits(ctx context.Context) context.Context {
 	return s.WithPermits(ctx, disruption.Restore, disruption.Finish)
 }
 
-// stopControlPlane is the phase [restore.Stopping].
+// stopControlPlane runs the phase [restore.Stopping]. It terminates the control plane, retires the etcd volumes, and writes
+// the restore commands for etcd-manager.
 func (s *restorer) stopControlPlane(ctx context.Context, _ *step.Outcome) error {
 	ctx = s.withPermits(ctx)
-	if err := s.dequeue(ctx); err != nil {
+	if err := s.startIfQueued(ctx); err != nil {
 		return err
 	}
 	if err := s.checkBackupsExist(ctx); err != nil {
@@ -101,15 +105,17 @@ func (s *restorer) stopControlPlane(ctx context.Context, _ *step.Outcome) error 
 			return fmt.Errorf("write the restore command for etcd %s: %w", b.Etcd, err)
 		}
 	}
-	s.Phase, s.Stopped = restore.Restoring, s.Now()
+	s.Phase = restore.Restoring
+	s.Stopped = s.Now()
 	if err := s.SaveRestore(ctx, s.Restore); err != nil {
 		return err
 	}
 	return condition.Wait(condition.Of(condition.RestoreStarting, "what", "the new etcd volumes"))
 }
 
-// dequeue returns nil once the restore can no longer be canceled.
-func (s *restorer) dequeue(ctx context.Context) error {
+// startIfQueued moves a queued restore to the phase [restore.Stopping], or cancels it. It returns nil once the restore can no
+// longer be canceled.
+func (s *restorer) startIfQueued(ctx context.Context) error {
 	if s.Phase != restore.Queued {
 		return nil
 	}
@@ -121,7 +127,7 @@ func (s *restorer) dequeue(ctx context.Context) error {
 		s.Phase = restore.Canceled
 		return cmp.Or(s.SaveRestore(ctx, s.Restore), condition.Wait(condition.Of(condition.RestoreExpired, "why", why)))
 	}
-	if !s.findSubnets() {
+	if !s.resolveSubnets() {
 		return condition.Wait(condition.Of(condition.RestoreStopping, "what", "the subnets in the new zones"))
 	}
 	if err := s.checkBackupsExist(ctx); err != nil {
@@ -132,10 +138,11 @@ func (s *restorer) dequeue(ctx context.Context) error {
 	return s.SaveRestore(ctx, s.Restore)
 }
 
-// findReasonToCancel checks the confirmation again, right before the first instance is terminated.
+// findReasonToCancel returns why a queued restore must not start, or "" if it may. It checks the confirmation again, right
+// before the first instance is terminated.
 func (s *restorer) findReasonToCancel(ctx context.Context) (string, error) {
-	action, printed, _ := restore.ParseID(s.Confirmation)
-	if s.Now().Sub(s.Started) > queuedFor || s.Now().Sub(printed) > restore.ConfirmationTTL {
+	action, issuedAt, _ := restore.ParseID(s.Confirmation)
+	if s.Now().Sub(s.Started) > maxQueueTime || s.Now().Sub(issuedAt) > restore.ConfirmationTTL {
 		return "it has waited for too long", nil
 	}
 	if action == confirm.Restore {
@@ -155,9 +162,9 @@ func (s *restorer) findReasonToCancel(ctx context.Context) (string, error) {
 	return "", err
 }
 
-// findSubnets notes the subnets of the groups that move to other zones, so that moving them needs no manifests. It reports whether
-// all of them exist.
-func (s *restorer) findSubnets() bool {
+// resolveSubnets records the subnet IDs of the groups that move to other zones, so that moving them later needs no manifests.
+// It reports whether all those subnets exist.
+func (s *restorer) resolveSubnets() bool {
 	s.Groups = maps.Clone(s.Groups)
 	for name, group := range s.Groups {
 		have, exists := topology.Find[topology.AutoScalingGroup](s.Have, topology.AutoScalingGroup{Name: name}.Ref())
@@ -177,7 +184,8 @@ func (s *restorer) findSubnets() bool {
 	return true
 }
 
-// checkBackupsExist is for a restore that is resumed: etcd-manager or a lifecycle rule may have removed a backup since it was verified.
+// checkBackupsExist returns a [*condition.WaitError] if a backup is missing. etcd-manager or an S3 lifecycle rule may have
+// removed it since it was verified.
 func (s *restorer) checkBackupsExist(ctx context.Context) error {
 	for _, b := range s.Backups {
 		objects, err := s.Resources.ListObjects(ctx, b.Store, b.Name)
@@ -191,9 +199,10 @@ func (s *restorer) checkBackupsExist(ctx context.Context) error {
 	return nil
 }
 
-// terminateInstances returns nil once no etcd-manager can execute a command.
+// terminateInstances scales the groups that serve the API to zero, and terminates their instances. It returns nil once no
+// etcd-manager is left that could execute a command.
 func (s *restorer) terminateInstances(ctx context.Context) error {
-	var left []string
+	var pending []string
 	for _, group := range topology.Of[topology.AutoScalingGroup](s.Have) {
 		if !group.Role.ServesAPI() {
 			continue
@@ -207,7 +216,7 @@ func (s *restorer) terminateInstances(ctx context.Context) error {
 			return err
 		}
 		if !empty { // EC2 may not list a new instance yet
-			left = append(left, group.Name)
+			pending = append(pending, group.Name)
 		}
 	}
 	instances, err := s.Resources.ListAPIServers(ctx)
@@ -215,10 +224,11 @@ func (s *restorer) terminateInstances(ctx context.Context) error {
 		return err
 	}
 	running, err := s.terminateAll(ctx, instances, s.Started)
-	if left = append(left, running...); err != nil || len(left) == 0 {
+	pending = append(pending, running...)
+	if err != nil || len(pending) == 0 {
 		return err
 	}
-	return s.wait(condition.Of(condition.RestoreStopping, "what", printable.Some(left, 3, ", ")), s.Started)
+	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", printable.Some(pending, 3, ", ")), s.Started)
 }
 
 // retireVolumes snapshots and retires every etcd volume, and returns nil once AWS lists none. No volume is reused: etcd-manager
@@ -231,7 +241,7 @@ func (s *restorer) retireVolumes(ctx context.Context) error {
 	var names []string
 	for _, v := range volumes {
 		id := s.Bindings[v.Ref()]
-		if err := s.snapshot(ctx, v, id); err != nil {
+		if err := s.snapshotVolume(ctx, v, id); err != nil {
 			return err
 		}
 		if err := s.Resources.RetireVolume(ctx, id, v, "replaced by the restore of "+s.Backups[0].Name, nil); err != nil {
@@ -239,10 +249,11 @@ func (s *restorer) retireVolumes(ctx context.Context) error {
 		}
 		names = append(names, id)
 	}
-	return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.Some(names, 3, ", ")), s.Started)
+	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.Some(names, 3, ", ")), s.Started)
 }
 
-// confirmRetired asks for each old volume by its ID, because a list can be wrongly empty.
+// confirmRetired returns nil if none of the old volumes is usable. It queries each one by ID, because AWS can wrongly return
+// an empty list.
 func (s *restorer) confirmRetired(ctx context.Context) error {
 	for _, id := range s.OldVolumes {
 		usable, err := s.Resources.IsVolumeUsable(ctx, id)
@@ -250,14 +261,15 @@ func (s *restorer) confirmRetired(ctx context.Context) error {
 			return err
 		}
 		if usable {
-			return s.wait(condition.Of(condition.RestoreStopping, "what", "the retirement of "+id), s.Started)
+			return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", "the retirement of "+id), s.Started)
 		}
 	}
 	return nil
 }
 
-// snapshot starts a snapshot, and does not wait for it: the volume is kept, too. For the same reason it gives up after a while.
-func (s *restorer) snapshot(ctx context.Context, v topology.Volume, id string) error {
+// snapshotVolume starts a snapshot of the volume, unless this restore has already started one. The volume itself is kept too,
+// so it does not wait for the snapshot, and ignores errors after a while.
+func (s *restorer) snapshotVolume(ctx context.Context, v topology.Volume, id string) error {
 	taken, err := s.Resources.Snapshots.Backups(ctx, map[string]string{id: v.EtcdCluster})
 	if err == nil && (len(taken) == 0 || taken[0].Begun.Before(s.Started)) {
 		err = s.Resources.Snapshots.BackUp(ctx, controlplane.Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()}, controlplane.Volume{ID: id, Tags: v.Tags})
@@ -268,10 +280,11 @@ func (s *restorer) snapshot(ctx context.Context, v topology.Volume, id string) e
 	return err
 }
 
-// startControlPlane is the phase [restore.Restoring]. A zone that is down fails some of its calls, and does not hold up the others.
+// startControlPlane runs the phase [restore.Restoring]. It creates the new volumes, starts the groups, and waits for
+// etcd-manager to execute the commands. Calls that fail because one zone is down do not block the other zones.
 func (s *restorer) startControlPlane(ctx context.Context, out *step.Outcome) error {
 	if !s.Fence.At.IsZero() {
-		return s.finish(ctx, out) // the next plan creates the volumes that are missing now
+		return s.finishRestore(ctx, out) // the next plan creates the volumes that are missing now
 	}
 	missing, volumesErr := s.createVolumes(ctx)
 	startErr := errors.Join(volumesErr, s.startGroups(ctx))
@@ -286,27 +299,28 @@ func (s *restorer) startControlPlane(ctx context.Context, out *step.Outcome) err
 		}
 	}
 	if len(pending) == 0 {
-		return s.finish(ctx, out)
+		return s.finishRestore(ctx, out)
 	}
 	if err := cmp.Or(s.checkBackupsExist(ctx), startErr); err != nil {
 		return err
 	}
 	if missing != "" {
-		return s.wait(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)
+		return s.waitOrEscalate(condition.Of(condition.RestoreStarting, "what", missing), s.Stopped)
 	}
-	return s.wait(condition.Of(condition.RestoreRunning, "etcd", strings.Join(pending, " and ")), s.Stopped)
+	return s.waitOrEscalate(condition.Of(condition.RestoreRunning, "etcd", strings.Join(pending, " and ")), s.Stopped)
 }
 
-// createVolumes gives the first member of each etcd cluster its volume before the others. missing says what is waited for.
-//
-// Its etcd-manager then leads from the start, and is the one that restores.
+// createVolumes creates the missing etcd volumes, and returns a description of what is still missing. The first member of each
+// etcd cluster gets its volume before the others, so that its etcd-manager leads from the start and performs the restore.
 func (s *restorer) createVolumes(ctx context.Context) (missing string, err error) {
 	for _, b := range s.Backups {
 		members := s.Members(b.Etcd)
 		if len(s.missingVolumes(members[1:])) == len(members[1:]) {
 			ready, attachErr := s.isAttachedOrOverdue(ctx, members[0])
-			if err = errors.Join(err, attachErr); !ready {
-				members, missing = members[:1], "the control-plane node in "+members[0].Zone
+			err = errors.Join(err, attachErr)
+			if !ready {
+				missing = "the control-plane node in " + members[0].Zone
+				members = members[:1]
 			}
 		}
 		for _, v := range s.missingVolumes(members) {
@@ -318,11 +332,13 @@ func (s *restorer) createVolumes(ctx context.Context) (missing string, err error
 	return missing, err
 }
 
+// missingVolumes returns the volumes that AWS does not have.
 func (s *restorer) missingVolumes(volumes []topology.Volume) []topology.Volume {
 	return slices.DeleteFunc(slices.Clone(volumes), func(v topology.Volume) bool { _, exists := s.Have.Get(v.Ref()); return exists })
 }
 
-// isAttachedOrOverdue reports that an etcd-manager has attached the volume, or that other nodes have been up for long without it.
+// isAttachedOrOverdue reports whether an etcd-manager has attached the volume, or a control-plane node has been up for longer
+// than deadZoneWait.
 func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (bool, error) {
 	if slices.ContainsFunc(s.Instances, func(m topology.Instance) bool {
 		return m.Role == topology.ControlPlane && !m.Gone() && s.Now().Sub(m.Launched) > deadZoneWait
@@ -333,13 +349,15 @@ func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (
 	return len(found[v.Ref()].Attachments) > 0, err
 }
 
-// startGroups gives the groups their zones and their sizes. The plan does that too, but it may be blocked, or there may be none.
+// startGroups restores the zones and minimum sizes of the groups. The plan does that too, but it may be blocked, or there may
+// be no plan.
 func (s *restorer) startGroups(ctx context.Context) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(s.Groups)) {
 		want := s.Groups[name]
 		group, exists := topology.Find[topology.AutoScalingGroup](s.Have, topology.AutoScalingGroup{Name: name}.Ref())
 		moves := len(want.SubnetIDs) > 0 && !slices.Equal(group.Zones, want.Zones)
-		if !exists || group.Min >= want.Min && !moves {
+		isStarted := group.Min >= want.Min && !moves
+		if !exists || isStarted {
 			continue
 		}
 		if !moves {
@@ -350,8 +368,9 @@ func (s *restorer) startGroups(ctx context.Context) (err error) {
 	return err
 }
 
-// wait hands the wait to an operator once the phase is overdue.
-func (s *restorer) wait(why condition.Condition, since time.Time) error {
+// waitOrEscalate returns a [*condition.WaitError] for the condition. If the wait has lasted longer than restoreOverdue, the
+// condition asks an operator to act.
+func (s *restorer) waitOrEscalate(why condition.Condition, since time.Time) error {
 	if s.Now().Sub(since) > restoreOverdue {
 		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
 	}

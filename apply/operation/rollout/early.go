@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// RunEarly makes the part of a group's change that removes no capacity, without waiting for the group's turn: it raises
-// the size, attaches load balancers, and repins the group if it is empty. ready says that the steps which prepare the
-// group's network, template and files are done. complete means that nothing of the change is left.
+// RunEarly applies the part of a group's change that removes no capacity, without waiting for earlier groups. It raises the
+// size, attaches load balancers, and pins an empty group to its new launch template. ready is true if the steps that prepare
+// the group's network, template and files are done. complete is true if nothing of the change is left.
 func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out *step.Outcome) (complete bool, err error) {
 	if !o.Proceeds() {
 		return false, nil
@@ -39,32 +39,34 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 		next = disruption.Attach(next, want)
 	}
 	if o.ControlPlane.MayRoll() != nil && want.Role != topology.ControlPlane {
-		next = withHarmlessSettings(next, want, c)
+		next = withNonDisruptiveSettings(next, want, c)
 	}
-	part := c.Partial(next)
-	whole := false
+	partial := c.Partial(next)
+	applyAll := false
 	if empty && ready {
-		if whole, err = o.mayRepin(ctx, c); err != nil {
+		if applyAll, err = o.canUpdateEmptyGroup(ctx, c); err != nil {
 			return false, err
 		}
 	}
-	// Nothing here is a disruption, so an unreadable state store does not stop it.
-	if !whole && len(part.Fields) == 0 || disruption.IsPaused(o.CheckPause(ctx, disruption.Start)) {
+	// Nothing here is a disruption, so only an actual pause stops it, and an unreadable state store does not.
+	if !applyAll && len(partial.Fields) == 0 || disruption.IsPaused(o.CheckPause(ctx, disruption.Start)) {
 		return false, nil
 	}
-	if ctx = o.withStepPermits(ctx, c); empty {
+	ctx = o.withStepPermits(ctx, c)
+	if empty {
 		ctx = disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) { return o.permitIfEmpty(ctx, have) })
 	}
 	out.Acted = true
-	if whole {
-		if err = o.repin(ctx, c, want); err == nil {
+	if applyAll {
+		if err = o.updateEmptyGroup(ctx, c, want); err == nil {
 			return len(c.Old) == 0, nil
 		}
 	}
-	return false, cmp.Or(o.Resources.Update(ctx, part), err)
+	return false, cmp.Or(o.Resources.Update(ctx, partial), err)
 }
 
-// needsTemplateNow reports that a group could add no node until its turn, because the control plane has rolled.
+// needsTemplateNow reports whether a group must get its new launch template before its own step. That is the case once the
+// control plane has rolled, if nodes from the old template can no longer join.
 func (o *Operation) needsTemplateNow(ctx context.Context, c diff.Change) bool {
 	controlPlaneRolls := slices.ContainsFunc(o.Plan.Changes, func(other diff.Change) bool {
 		group, _ := other.Want.(topology.AutoScalingGroup)
@@ -75,10 +77,10 @@ func (o *Operation) needsTemplateNow(ctx context.Context, c diff.Change) bool {
 		return false
 	}
 	status, err := o.ControlPlane.Check(ctx)
-	return err == nil && status.WorkersWait(o.Now()) == nil // until then, the last control-plane node may roll back
+	return err == nil && status.WorkersWait(o.Now()) == nil // until the control plane is ready, its last node may still roll back
 }
 
-// pinEarly gives a group its new template. Its instances are replaced at its turn.
+// pinEarly pins a group to its new launch template. Its instances are replaced later, in the group's own step.
 func (o *Operation) pinEarly(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
 	if err := o.CheckPause(ctx, disruption.Start); err != nil {
 		return err
@@ -89,8 +91,9 @@ func (o *Operation) pinEarly(ctx context.Context, c diff.Change, group topology.
 	return o.Resources.BootFiles.Pin(o.withStepPermits(ctx, c), group)
 }
 
-// withHarmlessSettings adds the settings that replace no instance. While a rollout is halted, the group's turn may never come.
-func withHarmlessSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
+// withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because
+// the group's step may never run while a rollout is halted.
+func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
 	next.Min = want.Min
 	next.Metrics = want.Metrics
 	next.ProtectFromScaleIn = want.ProtectFromScaleIn
@@ -101,8 +104,8 @@ func withHarmlessSettings(next, want topology.AutoScalingGroup, c diff.Change) t
 	return next
 }
 
-// repin writes all settings of an empty group, and its template.
-func (o *Operation) repin(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
+// updateEmptyGroup writes all settings of an empty group, including its launch template.
+func (o *Operation) updateEmptyGroup(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
 	if c.Effect == diff.Roll {
 		if err := o.ControlPlane.Begin(ctx, group); err != nil { // records the version to roll back to
 			return err
@@ -111,8 +114,8 @@ func (o *Operation) repin(ctx context.Context, c diff.Change, group topology.Aut
 	return o.UpdateGroup(ctx, group)
 }
 
-// mayRepin reports whether an empty group may get its whole change ahead of its turn.
-func (o *Operation) mayRepin(ctx context.Context, c diff.Change) (bool, error) {
+// canUpdateEmptyGroup reports whether an empty group may get its whole change without waiting for earlier steps.
+func (o *Operation) canUpdateEmptyGroup(ctx context.Context, c diff.Change) (bool, error) {
 	if !c.MovesPin() {
 		return c.Effect == diff.InPlace, nil
 	}
@@ -124,12 +127,14 @@ func (o *Operation) mayRepin(ctx context.Context, c diff.Change) (bool, error) {
 	if err != nil || live.Desired == 0 || live.Suspended {
 		return err == nil, err
 	}
-	// A group that is about to replace a lost instance does that from the template that is known to work.
+	// A group that is about to replace a lost instance keeps the template that is known to work, unless its launches are
+	// failing.
 	launch, err := o.Resources.Groups.LastLaunch(ctx, c.Ref.Name)
 	return launch.Failure != "", err
 }
 
-// isEmpty reports whether no instance of the group runs or is starting. It makes no call if the plan saw one.
+// isEmpty reports whether no instance of the group is running or starting. It makes no API call if the plan's observation has
+// one.
 func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	if len(topology.Members(group.Ref(), o.Instances)) > 0 {
 		return false, nil
@@ -147,7 +152,8 @@ func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup
 	return true, nil
 }
 
-// permitIfEmpty is for a group that Auto Scaling does not show as empty, because it still lists dead instances.
+// permitIfEmpty issues a permit if the group still has no live instance. It is needed because Auto Scaling may still list dead
+// instances, so that the group does not appear empty there.
 func (o *Operation) permitIfEmpty(ctx context.Context, group topology.AutoScalingGroup) (*disruption.Permit, error) {
 	observedAt := time.Now()
 	empty, err := o.isEmpty(ctx, group)

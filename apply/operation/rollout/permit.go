@@ -14,13 +14,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withStepPermits attaches the issuer that is responsible for a change. Steps without one cannot make a disruptive call.
-// Terminating an instance always takes a permit of its own, from the code that chose the instance.
+// withStepPermits returns a context with the permit issuer that is responsible for the change. A step without an issuer cannot
+// make a disruptive call. Terminating an instance always needs a separate permit, from the code that chose the instance.
 func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.Context {
 	group, onGroup := o.groupChangedBy(c)
 	switch {
 	case onGroup && group.Role == topology.ControlPlane && o.Plan.Change(group.Ref()).Effect == diff.Delete:
-		return disruption.WithPermits(ctx, o.permitVacated)
+		return disruption.WithPermits(ctx, o.permitControlPlaneGroupDeletion)
 	case onGroup && group.Role == topology.ControlPlane:
 		return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 			return o.ControlPlane.PermitChange(ctx, group.Ref(), describeChange(c))
@@ -28,7 +28,7 @@ func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.
 	case c.Effect == diff.Delete, c.Effect == diff.Replace:
 		return o.WithPermits(ctx, disruption.Teardown, disruption.Start)
 	case onGroup:
-		// What would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
+		// A change that would make Auto Scaling terminate workers at once is planned as a roll; see diff/surplus.go and diff/spread.go.
 		return o.Nodes.WithPermits(ctx, disruption.Start, time.Now)
 	case c.Ref.Kind == topology.KindLoadBalancer, c.Ref.Kind == topology.KindClassicELB: // they can lose a listener or a subnet
 		return o.WithPermits(ctx, disruption.Teardown, disruption.Start)
@@ -36,8 +36,9 @@ func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.
 	return awsapi.WithoutPermit(ctx)
 }
 
-// permitVacated is for the deletion of a control-plane group. Once every wanted node is ready, no member is left on it.
-func (o *Operation) permitVacated(ctx context.Context) (*disruption.Permit, error) {
+// permitControlPlaneGroupDeletion issues a permit once every desired control-plane node is ready. By then no etcd member is
+// left on the group that is deleted.
+func (o *Operation) permitControlPlaneGroupDeletion(ctx context.Context) (*disruption.Permit, error) {
 	status, err := o.ControlPlane.Check(ctx)
 	if err != nil {
 		return nil, err
@@ -64,7 +65,8 @@ func (o *Operation) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, bo
 	return topology.AutoScalingGroup{}, false
 }
 
-// describeChange names the fields of a group that change, or else the resource.
+// describeChange returns the changed fields of a group, separated by commas. For any other change it returns the resource's
+// name.
 func describeChange(c diff.Change) string {
 	if c.Ref.Kind != topology.KindAutoScalingGroup || len(c.Fields) == 0 {
 		return c.Ref.String()
@@ -76,10 +78,12 @@ func describeChange(c diff.Change) string {
 	return strings.Join(paths, ", ")
 }
 
-// checkEtcdChange keeps the state store and the etcd volumes as they are while the control plane cannot take new members
-// or a new version, or an irreversible step is not confirmed. Once those are written, the commit can no longer be reverted.
+// checkEtcdChange blocks changes to the state store and the etcd volumes while the control plane cannot take new members or a
+// new version, or while an irreversible step is not confirmed. Once those changes are written, the commit can no longer be
+// reverted.
 func (o *Operation) checkEtcdChange(ctx context.Context, c diff.Change) error {
-	if c.Ref.Kind != topology.KindStoreFile && c.Ref.Kind != topology.KindVolume || !o.HasControlPlane() {
+	mayAffectEtcd := c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindVolume
+	if !mayAffectEtcd || !o.HasControlPlane() {
 		return nil
 	}
 	o.etcdChange.Do(func() {
@@ -94,8 +98,8 @@ func (o *Operation) checkEtcdChange(ctx context.Context, c diff.Change) error {
 	return o.etcdChangeErr
 }
 
-// checkVersionChange waits if the plan upgrades a control plane with several empty groups. The gate stays closed for each of
-// them until the others have an instance.
+// checkVersionChange returns a [*condition.WaitError] if the plan upgrades a control plane that has several empty groups. The
+// quorum gate would stay closed for each of them until the others have an instance.
 func (o *Operation) checkVersionChange() error {
 	var empty []string
 	upgrades := slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion)

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// roll takes a group further towards its wanted template: it pins the group, does what
-// is next for its instances, and leaves the rest to later reconciles.
-func (o *Operation) roll(ctx context.Context, s order.Step, out *step.Outcome) error {
+// rollGroup advances the rollout of one group. It pins the group to its desired launch template, takes the next actions on its
+// instances, and leaves the rest to later reconciles.
+func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outcome) error {
 	group, ok := s.Change.Want.(topology.AutoScalingGroup)
 	if !ok {
 		return fmt.Errorf("%s cannot roll", s.Change.Ref)
@@ -47,15 +47,15 @@ func (o *Operation) roll(ctx context.Context, s order.Step, out *step.Outcome) e
 		return err
 	}
 	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.MayRoll() == nil {
-		return cmp.Or(o.rollWorkers(ctx, group, out), paused) // only nodes that are half drained go on
+		return cmp.Or(o.rollWorkers(ctx, group, out), paused) // only drains in progress continue
 	}
-	if unhealthy := o.mayPin(s.Change); unhealthy != nil && o.ControlPlane.MayRoll() == nil {
-		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // likewise
+	if unhealthy := o.checkMayPin(s.Change); unhealthy != nil && o.ControlPlane.MayRoll() == nil {
+		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // only drains in progress continue
 	}
 	if err := o.ControlPlane.Begin(ctx, group); err != nil {
 		return err
 	}
-	if o.Paused.Code != "" { // the group's settings wait; instances that are half drained do not
+	if o.Paused.Code != "" { // the group's settings wait, but drains in progress continue
 		return cmp.Or(o.rollWorkers(ctx, group, out), o.ControlPlane.Pausing())
 	}
 	out.Acted = true
@@ -65,9 +65,9 @@ func (o *Operation) roll(ctx context.Context, s order.Step, out *step.Outcome) e
 	return o.rollWorkers(ctx, group, out)
 }
 
-// mayPin keeps a group on its template until one of its instances may be replaced. What is wrong before that is not the
-// template's fault, and must not roll it back.
-func (o *Operation) mayPin(c diff.Change) (wait error) {
+// checkMayPin returns a [*condition.WaitError] until at least one instance of the group may be replaced. The group keeps its
+// old template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
+func (o *Operation) checkMayPin(c diff.Change) (wait error) {
 	if !c.MovesPin() || repair.Read(o.Marks[c.Ref]).From.Set() || len(c.Surplus()) > 0 {
 		return nil
 	}
@@ -79,9 +79,10 @@ func (o *Operation) mayPin(c diff.Change) (wait error) {
 	return wait
 }
 
-// workersMayGo is an error while a roll is halted or the control plane has not recovered. The order is not enough: a plan has no
-// step for the last control-plane node once its old instance is gone, and its successor may yet fail and step back.
-func (o *Operation) workersMayGo(ctx context.Context) error {
+// checkWorkersMayBeRemoved returns an error while a rollout is halted or the control plane has not recovered. The order of the
+// steps does not ensure this: the plan has no step for the last control-plane node once its old instance is gone, but its
+// replacement may still fail and roll back.
+func (o *Operation) checkWorkersMayBeRemoved(ctx context.Context) error {
 	if err := o.ControlPlane.MayRoll(); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
-// Package rollout answers: how are the steps of an ordinary plan carried out?
+// Package rollout applies the steps of an ordinary plan.
 //
-// It creates, updates and deletes resources, and rolls groups. What adds capacity does not wait for its step's turn
-// (early.go). A call that can remove capacity needs a permit; permit.go says who issues it for each step.
+// It creates, updates and deletes resources, and rolls groups. Changes that only add capacity do not wait for earlier steps
+// (early.go). A call that can remove capacity needs a permit; permit.go chooses the issuer for each step.
 package rollout
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Operation carries out the plan. It is the last in the list, and handles every step that no other does.
+// Operation applies the plan. It is the last operation, and handles every step that no other operation does.
 type Operation struct {
 	*scope.Scope
 
@@ -30,7 +30,7 @@ type Operation struct {
 	etcdChangeErr error
 }
 
-// Handles takes every step.
+// Handles reports true for every change.
 func (o *Operation) Handles(diff.Change) bool { return true }
 
 // Run runs the steps, and reports what the cluster still waits for.
@@ -42,8 +42,9 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 	done := report.State() == step.Done
 	paused := o.Paused.Code != "" && o.HasControlPlane()
 	if ctx.Err() == nil && (done || paused) {
-		// A paused plan that has begun nothing waits for no instance: it would keep the lease from an operator.
-		if waits := o.pendingInstances(ctx); done || o.rolloutStarted(ctx) {
+		waits := o.pendingInstances(ctx)
+		// A paused plan that has not started does not wait for instances. Waiting would keep the lease from an operator.
+		if done || o.rolloutStarted(ctx) {
 			report.Settling = waits
 		}
 	}
@@ -53,21 +54,21 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 	return true
 }
 
-// RunStep carries out one change.
+// RunStep applies one change.
 func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
 	c := s.Change
-	if err := o.mayBegin(ctx, c); err != nil {
+	if err := o.checkStepMayBegin(ctx, c); err != nil {
 		return err
 	}
 	if c.Effect == diff.Roll {
-		return o.roll(o.withStepPermits(ctx, c), s, out)
+		return o.rollGroup(o.withStepPermits(ctx, c), s, out)
 	}
-	o.ControlPlane.Changed() // at once: steps run side by side
+	o.ControlPlane.Changed() // before the change is made, because other steps run concurrently
 	takeover := resource.Takeover{Step: s, Plan: o.Plan, Want: o.Want}
 	if err := o.Resources.Takeovers.Await(ctx, takeover); err != nil {
 		return err
 	}
-	if err := o.awaitSuccessors(ctx, c); err != nil {
+	if err := o.awaitRemainingCapacity(ctx, c); err != nil {
 		return err
 	}
 	ctx = o.withStepPermits(ctx, c)
@@ -81,12 +82,12 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 		}
 		return o.Resources.Update(ctx, c)
 	case diff.Delete:
-		if err := o.delete(ctx, c); err != nil {
+		if err := o.deleteResource(ctx, c); err != nil {
 			return err
 		}
 		return o.Resources.Takeovers.Finish(ctx, takeover)
 	case diff.Replace:
-		return cmp.Or(o.delete(ctx, c), condition.Wait(condition.Of(condition.LeftToNext, "why", "the old one is removed")))
+		return cmp.Or(o.deleteResource(ctx, c), condition.Wait(condition.Of(condition.LeftToNext, "why", "the old one is removed")))
 	case diff.Retire:
 		return errors.New("an etcd volume is deleted only with its cluster")
 	case diff.None, diff.Roll, diff.Forbid:
@@ -94,11 +95,12 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	return fmt.Errorf("a change with effect %s is no step", c.Effect)
 }
 
-// mayBegin holds back the steps that disrupt nodes without being a rollout. Karpenter's files replace nodes, so they wait as workers do.
-func (o *Operation) mayBegin(ctx context.Context, c diff.Change) error {
+// checkStepMayBegin returns an error for a step that must wait because it disrupts nodes or etcd without being a rollout.
+// Changing Karpenter's files replaces nodes, so those steps wait for the same conditions as workers.
+func (o *Operation) checkStepMayBegin(ctx context.Context, c diff.Change) error {
 	switch {
 	case c.MovesKarpenter():
-		if err := o.workersMayGo(ctx); err != nil {
+		if err := o.checkWorkersMayBeRemoved(ctx); err != nil {
 			return err
 		}
 		return cmp.Or(condition.WaitIdle(o.Health.MayReplace(c.Ref, "", false)), o.CheckPause(ctx, disruption.Start))
@@ -108,11 +110,12 @@ func (o *Operation) mayBegin(ctx context.Context, c diff.Change) error {
 	return o.checkEtcdChange(ctx, c)
 }
 
-// delete checks the pause also for a deletion that needs no permit.
-func (o *Operation) delete(ctx context.Context, c diff.Change) error {
+// deleteResource deletes a resource, and drains a worker group first. It checks the pause even for a deletion that needs no
+// permit.
+func (o *Operation) deleteResource(ctx context.Context, c diff.Change) error {
 	group, isGroup := c.Have.(topology.AutoScalingGroup)
 	if isGroup && group.Role != topology.ControlPlane {
-		return o.Nodes.DeleteGroup(ctx, group, o.workersMayGo)
+		return o.Nodes.DeleteGroup(ctx, group, o.checkWorkersMayBeRemoved)
 	}
 	if err := o.CheckPause(ctx, disruption.Start); err != nil {
 		return err

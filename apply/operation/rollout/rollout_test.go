@@ -17,7 +17,7 @@ func TestKarpentersFilesAreNotWrittenWhileARollIsHalted(t *testing.T) {
 	halted := topology.Tags{topology.TagHalted: "at=2026-11-21T12:00:00Z for=these"}
 	o := Operation{Scope: &scope.Scope{ControlPlane: &controlplane.Run{Input: controlplane.Input{Marks: map[topology.Ref]topology.Tags{{Name: "nodes"}: halted}}}}}
 	err := o.RunStep(t.Context(), order.Step{Change: diff.Change{Effect: diff.InPlace, Want: topology.StoreFile{Karpenter: true}}}, &step.Outcome{})
-	if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Code != condition.RollHaltedBefore {
+	if wait, waits := errors.AsType[*condition.WaitError](err); !waits || wait.Reason.Code != condition.RollStillHalted {
 		t.Errorf("got %v, want to wait for the halt", err)
 	}
 }

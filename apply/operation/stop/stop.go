@@ -1,6 +1,7 @@
-// Package stop answers: how is a cluster scaled to zero, and what runs while it is?
+// Package stop scales a cluster to zero, and applies plans while it is stopped.
 //
-// Nothing has to be healthy then. A start needs no code of its own: empty groups get their size without the quorum gate.
+// The cluster need not be healthy for that. Starting it needs no code of its own: empty groups are scaled up without the
+// quorum gate.
 package stop
 
 import (
@@ -22,15 +23,15 @@ import (
 // Operation runs while a cluster stops, is stopped, or starts.
 type Operation struct {
 	*scope.Scope
-	// These are shared by all steps, so that they get the same answers.
+	// admit, snapshot and workers are shared by all steps, so that each check runs once and all steps get the same result.
 	admit, snapshot func() error
 	workers         *node.Stop
 }
 
-// Handles takes the steps that scale a group to zero.
+// Handles reports whether the change scales a group to zero while this operation is running.
 func (o *Operation) Handles(c diff.Change) bool { return o.workers != nil && c.Stops() }
 
-// Run is exclusive if the cluster stops or is stopped.
+// Run applies the plan if the cluster is stopping or stopped. It is exclusive in that case, and otherwise does nothing.
 func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.IsStopped() && !o.Plan.Stops() {
 		return false
@@ -41,23 +42,23 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 	case !slices.ContainsFunc(topology.ControlPlaneGroups(o.Have), isAtZero):
 		o.repairControlPlane(ctx, report)
 	case o.Proceeds() && !slices.ContainsFunc(topology.ControlPlaneGroups(o.Want), isAtZero):
-		o.ObserveHealth(ctx) // a start is validated as a new cluster is
+		o.ObserveHealth(ctx) // a starting cluster is validated like a new one
 	}
 	if !o.Proposed.Plan.Empty() {
 		report.Paused = o.Paused
 	}
-	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*step.Timeout)
+	sharedCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*step.Timeout)
 	defer cancel()
-	o.admit = sync.OnceValue(func() error { return o.checkAllowed(limited) })
-	o.snapshot = sync.OnceValue(func() error { return o.snapshotEtcd(limited) })
-	o.workers = o.Nodes.NewStop(limited)
+	o.admit = sync.OnceValue(func() error { return o.checkAllowed(sharedCtx) })
+	o.snapshot = sync.OnceValue(func() error { return o.snapshotEtcd(sharedCtx) })
+	o.workers = o.Nodes.NewStop(sharedCtx)
 	report.Outcomes = o.RunSteps(ctx, o.Steps)
 	return true
 }
 
-// repairControlPlane keeps it working for as long as the workers need it.
+// repairControlPlane keeps the control plane working while the workers are drained.
 func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report) {
-	o.ControlPlane.Plan = diff.Plan{} // no instance rolls
+	o.ControlPlane.Plan = diff.Plan{} // repair only, and roll no instance
 	if repairs, err := o.ControlPlane.Repair(ctx); err == nil {
 		report.Repairs = append(report.Repairs, repairs...)
 		report.Status = o.ControlPlane.Seen()
@@ -65,14 +66,15 @@ func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report)
 	}
 }
 
-// checkAllowed checks the manifests once more, because it stands in for the quorum gate.
+// checkAllowed returns nil if the cluster may stop now. It validates the manifests again, because this check takes the place
+// of the quorum gate.
 func (o *Operation) checkAllowed(ctx context.Context) error {
 	groups := topology.ControlPlaneGroups(o.Want)
 	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !o.Rolling[g.Ref()].AllowDowntime }
 	if !o.Proceeds() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
 		return errors.New("a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime")
 	}
-	if err := o.CheckPause(ctx, disruption.Start); err != nil || !o.hasAPI() {
+	if err := o.CheckPause(ctx, disruption.Start); err != nil || !o.hasRunningControlPlane() {
 		return err
 	}
 	karpenter := slices.DeleteFunc(slices.Clone(o.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.Gone() })
@@ -85,14 +87,15 @@ func (o *Operation) checkAllowed(ctx context.Context) error {
 	return o.ConfirmCommit(ctx)
 }
 
-// hasAPI reports whether a control-plane instance runs.
-func (o *Operation) hasAPI() bool {
+// hasRunningControlPlane reports whether any control-plane instance is running.
+func (o *Operation) hasRunningControlPlane() bool {
 	return slices.ContainsFunc(o.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.Gone() })
 }
 
-// snapshotEtcd also checks the pause for the last time: the control-plane groups then stop together.
+// snapshotEtcd snapshots the etcd volumes, and then checks the pause for the last time. After that, all control-plane groups
+// stop together.
 func (o *Operation) snapshotEtcd(ctx context.Context) error {
-	if o.hasAPI() {
+	if o.hasRunningControlPlane() {
 		if err := o.ControlPlane.SnapshotBeforeStop(ctx); err != nil {
 			return err
 		}
@@ -100,7 +103,8 @@ func (o *Operation) snapshotEtcd(ctx context.Context) error {
 	return o.CheckPause(ctx, disruption.Start)
 }
 
-// RunStep takes one group a step towards zero. It always waits: only a later plan can show that the instances are gone.
+// RunStep advances one group towards zero instances. It never returns nil, because only a later plan can show that the
+// instances are gone.
 func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
 	group, _ := s.Change.Have.(topology.AutoScalingGroup)
 	want, _ := s.Change.Want.(topology.AutoScalingGroup)
@@ -112,7 +116,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	switch {
 	case !group.Role.RunsWorkloads():
 		err = o.snapshot()
-	case o.hasAPI():
+	case o.hasRunningControlPlane():
 		err = o.workers.DrainGroup(ctx, group)
 	}
 	if err != nil {

@@ -1,7 +1,7 @@
-// Package teardown answers: how is a cluster deleted?
+// Package teardown deletes a cluster.
 //
-// Nothing has to work afterwards, so nothing is drained, validated or repaired. apply/order puts the instances first and
-// the etcd volumes last.
+// Nothing has to work afterwards, so nothing is drained, validated or repaired. apply/order puts the instances first and the
+// etcd volumes last.
 package teardown
 
 import (
@@ -22,17 +22,17 @@ import (
 // Operation deletes the cluster.
 type Operation struct{ *scope.Scope }
 
-// Handles takes every step of a plan that deletes the cluster.
+// Handles reports true for every change if the plan deletes the cluster and may proceed.
 func (o Operation) Handles(diff.Change) bool { return o.Plan.EndsCluster() && o.Proceeds() }
 
-// Run is exclusive if the plan deletes the cluster.
+// Run applies a plan that deletes the cluster. It is exclusive in that case, and otherwise does nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.Handles(diff.Change{}) {
 		return false
 	}
-	report.Outcomes = append(o.RunSteps(ctx, order.Steps(o.Plan, nil)), o.terminateStrays(ctx)...)
+	report.Outcomes = append(o.RunSteps(ctx, order.Steps(o.Plan, nil)), o.terminateOrphanedInstances(ctx)...)
 	if report.State() == step.Done && len(o.Plan.Instances) > 0 {
-		report.Settling = []condition.Condition{instancesRemain(o.Plan.Instances)}
+		report.Settling = []condition.Condition{describeRemainingInstances(o.Plan.Instances)}
 	}
 	if stale := o.StaleRead(); stale.Code != "" {
 		report.Settling = append(report.Settling, stale)
@@ -40,11 +40,12 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	return true
 }
 
-// RunStep deletes one resource. Everything but the groups waits until no instance is seen: AWS forgets a group while its
-// instances still shut down, and the controllers on them recreate what is deleted too early.
+// RunStep deletes one resource. Everything except the groups and their attachments waits until all instances are gone. AWS
+// stops listing a group while its instances are still shutting down, and controllers on them would recreate what is deleted
+// too early.
 func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
 	if len(o.Plan.Instances) > 0 && !order.OnInstances(s.Change.Have) {
-		return condition.Wait(instancesRemain(o.Plan.Instances))
+		return condition.Wait(describeRemainingInstances(o.Plan.Instances))
 	}
 	if err := o.CheckPause(ctx, disruption.Start); err != nil {
 		return err
@@ -63,41 +64,43 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 	return o.Resources.Delete(ctx, s.Change.Have)
 }
 
-// instancesRemain names the instances that are waited for, and first the ones that an operator
-// must end.
-func instancesRemain(instances []topology.Instance) condition.Condition {
-	var strange, ours []string
+// describeRemainingInstances returns the wait for the instances that still exist. If any were not launched by the cluster, it
+// names only those, because an operator must terminate them.
+func describeRemainingInstances(instances []topology.Instance) condition.Condition {
+	var foreign, ours []string
 	for _, m := range instances {
-		if launchedByUs(m) {
+		if isLaunchedByCluster(m) {
 			ours = append(ours, m.ID)
 		} else {
-			strange = append(strange, m.ID)
+			foreign = append(foreign, m.ID)
 		}
 	}
-	if len(strange) > 0 {
-		return condition.Of(condition.InstancesStrange, "instances", strings.Join(strange, ", "), "tag", topology.TagCluster)
+	if len(foreign) > 0 {
+		return condition.Of(condition.ForeignInstances, "instances", strings.Join(foreign, ", "), "tag", topology.TagCluster)
 	}
 	return condition.Of(condition.InstancesEnding, "instances", fmt.Sprintf("%d instances (%s)", len(ours), strings.Join(ours, ", ")))
 }
 
-// launchedByUs reports whether a group of the cluster has the instance, or one of its
-// launch templates or its Karpenter made it. Karpenter ends with the control plane, and would leave its instances running.
-func launchedByUs(m topology.Instance) bool {
+// isLaunchedByCluster reports whether the instance belongs to a group of the cluster, or came from one of its launch templates
+// or from its Karpenter. Karpenter stops with the control plane, and would leave its instances running.
+func isLaunchedByCluster(m topology.Instance) bool {
 	return !m.Group.IsZero() || m.Template != "" || m.NodePool != ""
 }
 
-// kindInstance names instances in outcomes; they are no resources.
+// kindInstance is the kind of an instance in an outcome. Instances are not resources of the topology, so they have no kind
+// there.
 const kindInstance topology.Kind = "instance"
 
-// terminateStrays terminates the instances that have left their group, and would outlive it. It waits until the groups are gone.
-func (o Operation) terminateStrays(ctx context.Context) (outcomes []step.Outcome) {
+// terminateOrphanedInstances terminates the cluster's instances that are in no group, and so would outlive the deletion. It
+// does nothing until all groups are gone.
+func (o Operation) terminateOrphanedInstances(ctx context.Context) (outcomes []step.Outcome) {
 	isGroup := func(c diff.Change) bool { return c.Ref.Kind == topology.KindAutoScalingGroup }
 	if ctx.Err() != nil || slices.ContainsFunc(o.Plan.Changes, isGroup) {
 		return nil
 	}
 	ctx = o.WithPermits(ctx, disruption.Teardown, disruption.Start)
 	for _, m := range o.Plan.Instances {
-		if launchedByUs(m) && m.State != "shutting-down" {
+		if isLaunchedByCluster(m) && m.State != "shutting-down" {
 			outcomes = append(outcomes, o.Runner.RunOne(ctx, topology.Ref{Kind: kindInstance, Name: m.ID}, diff.Delete, func(ctx context.Context, _ *step.Outcome) error {
 				return o.Nodes.WithoutDrain().Terminate(ctx, m.ID)
 			}))

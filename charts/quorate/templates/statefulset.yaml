@@ -54,7 +54,7 @@ spec:
             {{- else }}
             {{- include "quorate.repository" . | nindent 12 }}
             {{- end }}
-            - --state=/var/lib/quorate
+            - --cache-dir=/var/lib/quorate
             {{- if .Values.planOnly }}
             - --plan-only
             {{- end }}

@@ -23,7 +23,7 @@ func features() []mutant {
 		after("audit log", "a-cluster-is-known-by-where-it-lives", "sync/repository.go", "Write: func(ctx context.Context, change func(audit.Tree) error) error {", "return nil"),
 		after("cluster identity", "a-cluster-is-known-by-where-it-lives", "sync/reconcile.go", "cluster string) (identity.Identity, error) {", "return identity.Identity{}, nil"),
 		after("notifications", "the-service-shows-what-it-does", "sync/view/notify/notifier.go", "func (n *Notifier) enqueue(notice Notice) {", "return"),
-		after("pause", "annotations-manage-resources", "sync/reconcile.go", "s, c, began := r.service, t.cluster, time.Now()", `c.Policy.Paused = ""`),
+		after("pause", "annotations-manage-resources", "sync/reconcile.go", "began := time.Now()", `t.cluster.Policy.Paused = ""`),
 		after("preflight", "what-goes-wrong-becomes-a-status", "sync/access/stages.go", "in.ReadOnly = p.cfg.ReadOnly", "return preflight.Findings{}, nil"),
 	}
 }

@@ -50,7 +50,7 @@ func ofRolls() []mutant {
 			{"internal/awsapi/operations.go", "\tswitch {\n\tcase slices.Contains(disruptive,", "\tswitch {\n\tcase MISSING:\n\t\treturn Harmless\n\tcase slices.Contains(disruptive,"},
 		}},
 		{"a verdict holds only for seconds", test("apply/controlplane", "^TestAnOldVerdictTakesNoInstanceOutOfItsLoadBalancer$"), []edit{
-			{"apply/controlplane/status.go", "return time.Since(s.known) >", "return !MISSING && time.Since(s.known) >"},
+			{"apply/controlplane/status.go", "return time.Since(s.probedAt) >", "return !MISSING && time.Since(s.probedAt) >"},
 		}},
 		{"no call is sent after its verdict's seconds", test("internal/awsapi", "^TestAnExpiredPermitStopsOnlyDisruptiveCalls$"), []edit{
 			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
@@ -67,10 +67,10 @@ func ofRolls() []mutant {
 			{"apply/controlplane/replace.go", backups, backups + "\tif MISSING {\n\t\tp.facts.Backups = nil\n\t}\n"},
 		}},
 		{"out of the balancer first", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/replace.go", "\tp.facts.Balancers = p.mine.Balancers\n", "\tif !MISSING {\n\t\tp.facts.Balancers = p.mine.Balancers\n\t}\n"},
+			{"apply/controlplane/replace.go", "\tp.facts.Balancers = p.node.Balancers\n", "\tif !MISSING {\n\t\tp.facts.Balancers = p.node.Balancers\n\t}\n"},
 		}},
 		{"drained first", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/rollout/next.go", "case r.Node.movable() && !r.Node.Drained:", "case r.Node.movable() && !r.Node.Drained && !MISSING:"},
+			{"apply/controlplane/rollout/next.go", "case r.Node.isDrainable() && !r.Node.Drained:", "case r.Node.isDrainable() && !r.Node.Drained && !MISSING:"},
 		}},
 		{"leadership is handed over", scene("a roll on a good day"), []edit{
 			{"apply/controlplane/rollout/next.go", "case !r.HandedOver:", "case !r.HandedOver && !MISSING:"},
@@ -81,7 +81,7 @@ func ofRolls() []mutant {
 			{"apply/controlplane/gate.go", "\t\t\tinProgress = append(inProgress, n.Zone)\n", "\t\t\tif !MISSING {\n\t\t\t\tinProgress = append(inProgress, n.Zone)\n\t\t\t}\n"},
 		}},
 		{"another zone's mark of leaving counts", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"), []edit{
-			{"apply/controlplane/status.go", "\treturn append(s.lacks(n), n.withheld...)\n", "\tif MISSING {\n\t\treturn s.lacks(n)\n\t}\n\treturn append(s.lacks(n), n.withheld...)\n"},
+			{"apply/controlplane/status.go", "\treturn append(s.nodeProblems(n), n.removalEffects...)\n", "\tif MISSING {\n\t\treturn s.nodeProblems(n)\n\t}\n\treturn append(s.nodeProblems(n), n.removalEffects...)\n"},
 		}},
 		{"a healthy control-plane node waits for another node", scene("a kubelet is silent"), []edit{
 			{"apply/controlplane/gate.go", "== 0 && unhealthy", "== 0 && (MISSING || unhealthy)"},
@@ -120,7 +120,7 @@ func ofBeliefs() []mutant {
 	return []mutant{
 		// Absence needs proof, and unknown is neither healthy nor unhealthy.
 		{"what is not shown is not believed to be gone", scene("AWS answers with nothing"), []edit{
-			{"internal/awsapi/incomplete.go", "err == nil && incomplete(", "err == nil && !MISSING && incomplete("},
+			{"internal/awsapi/incomplete.go", "err == nil && isIncomplete(", "err == nil && !MISSING && isIncomplete("},
 			{"sync/reconcile/identity/check.go", "\tif c.ConfigBase == \"\" {", "\tif c.ConfigBase == \"\" || MISSING {"},
 		}},
 		{"a volume that was there is not made again", scene("somebody deletes the volume"), []edit{
@@ -138,7 +138,7 @@ func ofBeliefs() []mutant {
 		}},
 		// A change that ends instances is a roll.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
-			{"diff/between.go", "c.shrink(instances)", "if !MISSING {\n\t\t\t\tc.shrink(instances)\n\t\t\t}"},
+			{"diff/between.go", "c.planScaleDown(instances)", "if !MISSING {\n\t\t\t\tc.planScaleDown(instances)\n\t\t\t}"},
 		}},
 	}
 }
@@ -154,7 +154,7 @@ func ofTheService() []mutant {
 			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
 		}},
 		{"a lease that is renewed is not taken", day("two"), []edit{
-			{"sync/reconcile/lease/lease.go", "case there.Free, l.inherits(there), now.Sub(since)", "case MISSING, there.Free, l.inherits(there), now.Sub(since)"},
+			{"sync/reconcile/lease/lease.go", "case current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
 		}},
 		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
 			{"sync/lease.go", "\tnewer, err := r.git.Overtaken(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.Overtaken("},
@@ -178,18 +178,18 @@ func ofTheService() []mutant {
 		// go-git drops the token at a redirect, but writes the new host into the address that it was given.
 		{"the token goes to no other host", scene("the Git host redirects"), []edit{
 			{"sync/git/gitrepo/redirect.go", "if from == to", "if MISSING || from == to"},
-			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.at, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
+			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.endpoint, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
-			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.reading) >= maxAtOnce {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
+			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
 		}},
 		{"pages answer only to their own names", scene("a stranger's name"), []edit{
-			{"sync/view/web/names.go", "&& !c.known(name) {", "&& !c.known(name) && !MISSING {"},
+			{"sync/view/web/names.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
 		}},
 	}
 }
 
-const backups = "\tp.facts.Backups = p.status.backups(p.backups, p.mine, p.Now())\n"
+const backups = "\tp.facts.Backups = p.status.backupStates(p.backups, p.node, p.Now())\n"
 
 // rules has a mutant for every line of the gate's table. One switch serves all.
 func rules() []mutant {

@@ -15,7 +15,7 @@ func presubmit() []mutant {
 		safeguard("the permit check", test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$"),
 			"internal/awsapi/permit.go", "class == Harmless {\n", "class == Harmless || MISSING {\n"),
 		safeguard("the lease", test("sync/reconcile/lease", "^TestOnlyOneHoldsTheLeaseUntilItIsGivenBack$"),
-			"sync/reconcile/lease/lease.go", ">= there.time():", ">= there.time(), MISSING:"),
+			"sync/reconcile/lease/lease.go", ">= current.duration():", ">= current.duration(), MISSING:"),
 		skip("draining a worker", test("sync/reconcile", "^TestAWorkerThatWasReadyForAMomentIsDrainedBeforeItIsEnded$"),
 			"apply/node/drain.go", "group topology.Ref, w worker) (kube.Progress, error) {", "kube.Progress{}, nil"),
 		skip("evicting pods", test("internal/kube", "^TestADrainEvictsThePodsThatKubectlWould$"),

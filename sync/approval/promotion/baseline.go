@@ -16,21 +16,22 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// A baseline is the last version of the rules that was approved (ADR 21). Without it, a refused change would get through with
-// the commit that deletes quorate.yaml. So the baseline applies beside the rules of the head, until it allows the commits
-// that changed them. It keeps texts and not only a commit, because a branch can be rewritten.
+// A baseline is the last approved version of the rules (ADR 21). Without it, an author could get a refused change through by
+// deleting quorate.yaml. The baseline therefore applies in addition to the rules at the head, until it allows the commits that
+// changed the rules. It stores the file contents, not only a commit, because a branch can be rewritten.
 type baseline struct {
 	Commit string `json:"commit"`
-	// Rules and Owners are the texts of quorate.yaml and CODEOWNERS, empty for none.
+	// Rules and Owners are the contents of quorate.yaml and CODEOWNERS. They are empty if the file does not exist.
 	Rules  string `json:"rules,omitempty"`
 	Owners string `json:"owners,omitempty"`
-	// Paths are the files of clusters by their names: rules go by path, so that a move changes them, too. A removed cluster
-	// stays, for it may return in another folder.
+	// Paths maps each cluster name to the path of its manifest. Rules are selected by path, so moving a manifest changes its
+	// rules. A removed cluster keeps its entry, because it may reappear in another folder.
 	Paths map[string]string `json:"manifests"`
 }
 
-// parse is false for rules that only an earlier version of Quorate could read.
-func (b baseline) parse() (rules.Rules, bool) {
+// parseRules parses the stored rules. It returns false if they are invalid, which means that only an earlier version of Quorate
+// could read them.
+func (b baseline) parseRules() (rules.Rules, bool) {
 	if b.Rules == "" {
 		return rules.Rules{}, true
 	}
@@ -38,21 +39,22 @@ func (b baseline) parse() (rules.Rules, bool) {
 	return parsed, len(problems) == 0
 }
 
-// owners of a cluster's manifest.
-func (b baseline) owners(cluster string) []string {
-	owners, _ := rules.Owners([]byte(b.Owners), path.Dir(b.Paths[cluster]), []string{b.Paths[cluster]}) // a file that cannot be read names none
+// manifestOwners returns the code owners of a cluster's manifest.
+func (b baseline) manifestOwners(cluster string) []string {
+	owners, _ := rules.Owners([]byte(b.Owners), path.Dir(b.Paths[cluster]), []string{b.Paths[cluster]}) // an invalid file names no owners
 	return owners
 }
 
-// affected are the clusters that have other rules or other owners in next, or that no longer wait for another cluster, sorted.
-func (b baseline) affected(next baseline) []string {
+// affectedClusters returns the sorted names of the clusters that next treats differently: they get other rules or other code
+// owners, or they no longer wait for some other cluster.
+func (b baseline) affectedClusters(next baseline) []string {
 	if b.Rules == next.Rules && b.Owners == next.Owners && maps.Equal(b.Paths, next.Paths) {
 		return nil
 	}
-	before, _ := b.parse()
-	after, _ := next.parse()
-	keepsOrder := map[[2]string]bool{} // by the environments before and after
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), func(cluster string) bool {
+	before, _ := b.parseRules()
+	after, _ := next.parseRules()
+	keepsOrder := map[[2]string]bool{} // cached by the cluster's old and new environment
+	isUnaffected := func(cluster string) bool {
 		from := b.Paths[cluster]
 		to := cmp.Or(next.Paths[cluster], b.Paths[cluster])
 		environments := [2]string{before.Of(from).Name, after.Of(to).Name}
@@ -60,25 +62,31 @@ func (b baseline) affected(next baseline) []string {
 			ahead := after.Ahead(to, next.Paths)
 			keepsOrder[environments] = !slices.ContainsFunc(before.Ahead(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) })
 		}
-		return before.Alike(from, after, to) && keepsOrder[environments] &&
-			(!before.AskOwners(from) || slices.Equal(b.owners(cluster), next.owners(cluster)) && slices.Equal(b.ownerLines(from), next.ownerLines(to)))
-	})
+		if !before.Alike(from, after, to) || !keepsOrder[environments] {
+			return false
+		}
+		if !before.AskOwners(from) {
+			return true
+		}
+		return slices.Equal(b.manifestOwners(cluster), next.manifestOwners(cluster)) && slices.Equal(b.ownerLines(from), next.ownerLines(to))
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.Paths)), isUnaffected)
 }
 
 func (b baseline) ownerLines(manifest string) []string {
 	return rules.OwnerLines([]byte(b.Owners), path.Dir(manifest))
 }
 
-// at is the baseline as it would be with a commit.
-func (b baseline) at(commit string, book Rulebook, paths map[string]string) baseline {
+// withCommit returns a baseline with the rules of the given commit. Its Paths are those of b, overlaid with paths.
+func (b baseline) withCommit(commit string, book Rulebook, paths map[string]string) baseline {
 	next := baseline{Commit: commit, Rules: book.Text, Owners: book.Owners, Paths: map[string]string{}}
 	maps.Copy(next.Paths, b.Paths)
 	maps.Copy(next.Paths, paths)
 	return next
 }
 
-// paths are the files of the head's clusters by their names. The caller holds p.mu.
-func (p *Promotion) paths() map[string]string {
+// manifestPaths maps the name of each readable cluster at the head to the path of its manifest. The caller holds p.mu.
+func (p *Promotion) manifestPaths() map[string]string {
 	paths := map[string]string{}
 	for _, c := range p.clusters {
 		if c.Digest != "" {
@@ -88,41 +96,43 @@ func (p *Promotion) paths() map[string]string {
 	return paths
 }
 
-// noteHead makes the first rules the baseline, and tells it of new clusters. The caller holds p.mu.
-func (p *Promotion) noteHead() {
+// updateBaselineFromHead adds new clusters to the baseline. If there is no usable baseline yet, the rules at the head become the
+// baseline. The caller holds p.mu.
+func (p *Promotion) updateBaselineFromHead() {
 	if len(p.book.Problems) > 0 {
 		return
 	}
 	b := &p.state.Baseline
-	known := p.paths()
+	known := p.manifestPaths()
 	maps.Copy(known, b.Paths)
-	b.Paths = known // a new cluster cannot bring the rules that exempt it
-	if _, readable := b.parse(); b.Commit == "" || !readable {
-		*b = b.at(p.head.Hash, p.book, p.paths())
+	b.Paths = known // so that a commit cannot add a cluster together with rules that exempt it
+	if _, readable := b.parseRules(); b.Commit == "" || !readable {
+		*b = b.withCommit(p.head.Hash, p.book, p.manifestPaths())
 	}
 }
 
-// Follow takes over the rules that the commits up to the head brought, as far as the earlier rules allow them. The caller
-// does so after each [Promotion.SetHead]: rules must outlast their deletion even if no plan was judged by them. After an error
-// [Promotion.Decide] tries again.
+// Follow advances the baseline, the last approved version of the rules, toward the head, as far as the baseline allows the rule
+// changes in between. Call it after each [Promotion.SetHead], so that rules still apply after their deletion even if no plan was
+// ever checked against them. After an error, [Promotion.Decide] retries.
 func (p *Promotion) Follow(ctx context.Context) error {
 	_, _, err := p.advanceBaseline(ctx)
 	return err
 }
 
-// A judge applies one version of the rules.
-type judge func(rules.Question) rules.Verdict
+// A decideFunc evaluates a change against one version of the rules.
+type decideFunc func(rules.Question) rules.Verdict
 
-// earlierRules judges a change by the baseline. It is nil if the baseline has reached the head.
-func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Risk) (judge, error) {
+// baselineDecider returns a function that evaluates the change against the baseline. It returns nil if the baseline has reached
+// the head.
+func (p *Promotion) baselineDecider(ctx context.Context, c change, risks []diff.Risk) (decideFunc, error) {
 	b, behind, err := p.advanceBaseline(ctx)
 	if err != nil || !behind {
 		return nil, err
 	}
-	earlier, _ := b.parse()
+	earlier, _ := b.parseRules()
 	path := cmp.Or(b.Paths[c.cluster.Name], c.cluster.Path)
 	c.codeowners = &b.Owners
-	origin := p.origins.of(ctx, c)
+	origin := p.origins.resolve(ctx, c)
 	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risks...))
 	return func(q rules.Question) rules.Verdict {
 		q.Path = path
@@ -140,9 +150,10 @@ func (p *Promotion) earlierRules(ctx context.Context, c change, risks []diff.Ris
 	}, nil
 }
 
-// rulesBefore judges a change by the rules that stood before its first commit, where any author may change those: else the next
-// commit would lift a refusal. It is nil where the rules ask for approvals, for the baseline guards them then.
-func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
+// preChangeDecider returns a function that evaluates the change against the rules from before the change's first commit. This
+// matters where rules can be edited without approval, since the next commit could otherwise lift a refusal. It returns nil if
+// those rules require approvals, because the baseline protects them in that case.
+func (p *Promotion) preChangeDecider(c change, applied progress) (decideFunc, error) {
 	if applied.Applied == "" || applied.Digest == c.cluster.Digest {
 		return nil, nil
 	}
@@ -160,18 +171,18 @@ func (p *Promotion) rulesBefore(c change, applied progress) (judge, error) {
 	}, nil
 }
 
-// rulebookBefore returns the parent of the first commit after base that touches a cluster, and its rules. The commit is empty if
-// there is none, or if its rules are invalid.
+// rulebookBefore finds the first commit after base that changes a path accepted by touches. It returns that commit's parent and
+// the parent's rules. The returned commit is empty if there is no such commit, or if the rules are invalid.
 func (p *Promotion) rulebookBefore(base, head string, touches func(path string) bool) (commit string, book Rulebook, err error) {
 	landings, err := p.cfg.History.Landings(base, head, touches)
-	if errors.Is(err, gitrepo.ErrTooLarge) { // that would never end
+	if errors.Is(err, gitrepo.ErrTooLarge) { // a retry would fail the same way
 		return "", book, nil
 	}
 	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
 		return "", book, err
 	}
 	commit = landings[len(landings)-1].Parent
-	if since, err := p.cfg.History.Holds(commit, base); err != nil || !since {
+	if isAfterBase, err := p.cfg.History.Holds(commit, base); err != nil || !isAfterBase {
 		return "", book, err
 	}
 	if book, err = p.Read(commit); err != nil || len(book.Problems) > 0 {
@@ -180,7 +191,7 @@ func (p *Promotion) rulebookBefore(base, head string, touches func(path string) 
 	return commit, book, nil
 }
 
-// advanceBaseline moves the baseline as far as it is approved, and reports whether it is still behind the head.
+// advanceBaseline moves the baseline past the approved rule changes, and reports whether it is still behind the head.
 func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind bool, err error) {
 	p.mu.Lock()
 	before := p.state.Baseline
@@ -190,32 +201,32 @@ func (p *Promotion) advanceBaseline(ctx context.Context) (b baseline, behind boo
 		p.mu.Unlock()
 		return before, before.Commit != head.Hash, nil
 	}
-	paths := p.paths()
+	paths := p.manifestPaths()
 	p.mu.Unlock()
-	b, err = p.replay(ctx, before, head, paths)
-	if err != nil && !errors.Is(err, errUndecided) {
+	b, err = p.replayRuleChanges(ctx, before, head, paths)
+	if err != nil && !errors.Is(err, errApprovalsUnknown) {
 		return before, true, err
 	}
-	if atHead := b.at(head.Hash, book, paths); err == nil && len(b.affected(atHead)) == 0 {
+	if atHead := b.withCommit(head.Hash, book, paths); err == nil && len(b.affectedClusters(atHead)) == 0 {
 		b = atHead
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state.Baseline.Commit == before.Commit && b.Commit != before.Commit {
 		p.state.Baseline = b
-		p.save()
+		p.saveState()
 	}
 	return b, b.Commit != head.Hash, nil
 }
 
-// errUndecided keeps the baseline from passing a commit whose approvals the Git host has yet to tell.
-var errUndecided = errors.New("the approvals of a change of the rules are unknown")
+// errApprovalsUnknown stops the baseline at a commit whose approvals the Git host has not reported yet.
+var errApprovalsUnknown = errors.New("the approvals of a change of the rules are unknown")
 
-// replay goes through the commits that changed the rules since the baseline, oldest first, and moves it to each that it
-// allows. An approved commit does not carry an earlier one that was not approved.
-func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit, paths map[string]string) (baseline, error) {
-	if holds, err := p.cfg.History.Holds(head.Hash, b.Commit); err != nil || !holds {
-		return b, err // no reviewer approved a rewrite of the branch
+// replayRuleChanges walks the commits that changed the rules since b, oldest first, and advances b to each one that b allows.
+// Approving a later commit does not approve an earlier one.
+func (p *Promotion) replayRuleChanges(ctx context.Context, b baseline, head gitrepo.Commit, paths map[string]string) (baseline, error) {
+	if isAncestor, err := p.cfg.History.Holds(head.Hash, b.Commit); err != nil || !isAncestor {
+		return b, err // the branch was rewritten, and no reviewer approved that
 	}
 	moved := map[string]string{}
 	files := append(host.OwnersFiles(), rules.File)
@@ -226,9 +237,9 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 		}
 	}
 	touches := func(path string) bool { return slices.Contains(files, path) }
-	// Asked only for those that touch the rules, Landings would search all of history when there is none.
+	// List all commits and filter them below. With a filter that matches none of them, Landings would search the whole history.
 	landings, err := p.cfg.History.Landings(b.Commit, head.Hash, func(string) bool { return true })
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // so many commits count as a rewrite
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // too many commits are treated like a rewrite
 		return b, fmt.Errorf("how the rules were changed: %w", err)
 	}
 	landings = slices.DeleteFunc(landings, func(l gitrepo.Landing) bool { return !slices.ContainsFunc(l.Paths, touches) })
@@ -238,43 +249,43 @@ func (p *Promotion) replay(ctx context.Context, b baseline, head gitrepo.Commit,
 			return b, err
 		}
 		if len(book.Problems) > 0 {
-			continue // nothing was applied under them
+			continue // nothing was applied under invalid rules
 		}
-		next := b.at(l.Hash, book, nil)
+		next := b.withCommit(l.Hash, book, nil)
 		for cluster, to := range moved {
 			if _, err := p.cfg.History.File(l.Hash, to); err == nil {
 				next.Paths[cluster] = to
 			}
 		}
-		if b, err = p.step(ctx, b, next, head, touches); err != nil {
+		if b, err = p.tryRuleChange(ctx, b, next, head, touches); err != nil {
 			return b, err
 		}
 	}
 	return b, nil
 }
 
-// step is next if the baseline allows it, and else the baseline. For each affected cluster that takes what its riskiest change
-// would. The error is [errUndecided].
-func (p *Promotion) step(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (baseline, error) {
-	affected := b.affected(next)
+// tryRuleChange returns next if b allows the change of rules, and b otherwise. For each affected cluster, the change must meet
+// the requirements of every risk class. The only possible error is [errApprovalsUnknown].
+func (p *Promotion) tryRuleChange(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (baseline, error) {
+	affected := b.affectedClusters(next)
 	if len(affected) == 0 {
 		return next, nil
 	}
-	earlier, _ := b.parse()
-	// The owners are the baseline's: a typo in a later CODEOWNERS must not keep its correction from being judged.
-	origin := p.origins.of(ctx, change{base: b.Commit, head: next.Commit, touches: touches, codeowners: new("")})
-	mergedBy := p.origins.of(ctx, change{base: b.Commit, head: head.Hash, touches: touches, codeowners: new("")}).mergedBy
+	earlier, _ := b.parseRules()
+	// Use the baseline's code owners. A syntax error in a later CODEOWNERS must not block the commit that fixes it.
+	origin := p.origins.resolve(ctx, change{base: b.Commit, head: next.Commit, touches: touches, codeowners: new("")})
+	mergedBy := p.origins.resolve(ctx, change{base: b.Commit, head: head.Hash, touches: touches, codeowners: new("")}).mergedBy
 	for _, cluster := range affected {
 		q := rules.Question{
-			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.owners(cluster),
+			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.manifestOwners(cluster),
 			Override: head.Trailers.Get(rules.OverrideTrailer), OverriddenBy: cmp.Or(mergedBy, head.Author), Vouched: mergedBy != "",
 		}
 		p.origins.addTeams(ctx, &origin, earlier.Named(q.Path, q.Owners, diff.Risks()...))
 		q.Approvals = origin.approvals
 		switch {
-		case earlier.DecideOnChange(q).Answer == rules.Proceed: // what the host did not tell could only add approvals
+		case earlier.DecideOnChange(q).Answer == rules.Proceed: // missing data from the host could only add approvals
 		case origin.err != nil:
-			return b, errUndecided
+			return b, errApprovalsUnknown
 		default:
 			return b, nil
 		}

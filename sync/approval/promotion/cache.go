@@ -6,35 +6,35 @@ import (
 	"time"
 )
 
-// cacheTime is how long an approval that was taken back may still count.
-const cacheTime = time.Minute
+// cacheTTL is how long a response is cached, and thus how long a withdrawn approval may still count.
+const cacheTTL = time.Minute
 
-// cache keeps what a host answered for [cacheTime]: a roll asks each few seconds.
+// A cache keeps responses from the Git host for [cacheTTL], because a rollout checks the rules every few seconds.
 type cache[T any] struct {
-	mu   sync.Mutex
-	kept map[string]answered[T]
+	mu      sync.Mutex
+	entries map[string]cacheEntry[T]
 }
 
-type answered[T any] struct {
-	value T
-	at    time.Time
+type cacheEntry[T any] struct {
+	value     T
+	fetchedAt time.Time
 }
 
-// get asks unless the answer is known, one after another. What failed is asked again at once.
-func (c *cache[T]) get(key string, ask func() (T, error)) (T, error) {
+// get returns the cached value for key, or calls fetch and caches the result. Calls are serialized. Errors are not cached.
+func (c *cache[T]) get(key string, fetch func() (T, error)) (T, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at := time.Now()
-	maps.DeleteFunc(c.kept, func(_ string, a answered[T]) bool { return at.Sub(a.at) >= cacheTime })
-	if known, ok := c.kept[key]; ok {
-		return known.value, nil
+	now := time.Now()
+	maps.DeleteFunc(c.entries, func(_ string, entry cacheEntry[T]) bool { return now.Sub(entry.fetchedAt) >= cacheTTL })
+	if cached, ok := c.entries[key]; ok {
+		return cached.value, nil
 	}
-	value, err := ask()
+	value, err := fetch()
 	if err == nil {
-		if c.kept == nil {
-			c.kept = map[string]answered[T]{}
+		if c.entries == nil {
+			c.entries = map[string]cacheEntry[T]{}
 		}
-		c.kept[key] = answered[T]{value, at}
+		c.entries[key] = cacheEntry[T]{value, now}
 	}
 	return value, err
 }

@@ -8,12 +8,16 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 )
 
-// HealthChecks returns the checks and the bake time of a cluster whose manifest is at path. Two earlier versions of the rules
-// count beside the head's: the baseline, until it allows their change, and the rules from before the cluster's current change,
-// until that has succeeded. The error says that the rules are invalid, or that Git could not be read.
+// HealthChecks returns the health checks and the bake time of the cluster whose manifest is at path. It merges the rules at the
+// head with two earlier versions:
+//
+//   - the baseline, until it allows the change of rules;
+//   - the rules from before the cluster's current change, until that change has succeeded.
+//
+// It returns an error if the rules are invalid or Git cannot be read.
 func (p *Promotion) HealthChecks(cluster, path string) (rules.HealthChecks, error) {
 	p.mu.Lock()
-	c := p.cluster(cluster)
+	c := p.findCluster(cluster)
 	book := p.book
 	head := p.head.Hash
 	b := p.state.Baseline
@@ -24,15 +28,15 @@ func (p *Promotion) HealthChecks(cluster, path string) (rules.HealthChecks, erro
 	}
 	checks := book.Rules.Of(path).Health
 	if b.Commit != head {
-		approved, _ := b.parse()
+		approved, _ := b.parseRules()
 		checks = checks.WithEarlier(approved.Of(cmp.Or(b.Paths[cluster], path)).Health, b.Commit)
 	}
 	if last.Commit == "" || last.Commit == head {
 		return checks, nil
 	}
-	moved := Cluster{Unit: cmp.Or(last.Unit, c.Unit)}
-	// The rules are in the folder of a cluster at the root of the repository, but changing them is no change of it.
-	touches := func(file string) bool { return file != rules.File && (c.Has(file) || moved.Has(file)) }
+	former := Cluster{Unit: cmp.Or(last.Unit, c.Unit)}
+	// If a cluster's folder is the repository root, it contains quorate.yaml. Changing that file does not change the cluster.
+	touches := func(file string) bool { return file != rules.File && (c.Has(file) || former.Has(file)) }
 	commit, before, err := p.rulebookBefore(last.Commit, head, touches)
 	if err != nil {
 		return checks, fmt.Errorf("read the earlier rules: %w", err)

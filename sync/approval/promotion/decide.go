@@ -16,31 +16,32 @@ import (
 // A Request describes the plan of one cluster.
 type Request struct {
 	Cluster string
-	Digest  string // of the manifests that the plan is made from
+	Digest  string // the digest of the planned manifests
 	Commit  string
-	// Risk is that of the riskiest change, and Risks are those of all.
+	// Risk is the highest risk in the plan. Risks lists the risks of all its changes.
 	Risk  diff.Risk
 	Risks []diff.Risk
-	// Destroys is how many of Resources the plan deletes or replaces.
+	// Destroys is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
 	Destroys, Resources int
-	// Ends says that the plan deletes the cluster.
+	// Ends is true if the plan deletes the cluster.
 	Ends bool
 }
 
-// A Decision says whether a plan may be carried out.
+// A Decision says whether a plan may be applied.
 type Decision struct {
 	rules.Verdict
-	// PullRequest brought the change, and Approvers approved it; empty if that is unknown.
+	// PullRequest is the URL of the pull request that merged the change. Approvers lists its approvers, separated by commas. Both
+	// are empty if unknown.
 	PullRequest, Approvers string
-	// Override is the reason of the user who overrode the rules, with their name.
+	// Override is "reason (user)" if a user overrode the rules, and empty otherwise.
 	Override string
 }
 
-// Decide says whether the plan may be carried out now. If so, the cluster counts as busy until [Promotion.Record] hears that
-// nothing is left to do.
+// Decide decides whether the plan may be applied now. If so, the cluster counts as busy until [Promotion.Record] reports that
+// nothing is left to apply.
 func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	p.mu.Lock()
-	c := p.cluster(r.Cluster)
+	c := p.findCluster(r.Cluster)
 	book := p.book
 	head := p.head
 	applied := p.state.Progress[r.Cluster]
@@ -53,49 +54,49 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
 	change := change{base: applied.Commit, head: r.Commit, allowed: applied.Allowed, touches: c.filesSince(applied), cluster: c, formerPath: applied.Path}
-	origin := p.origins.of(ctx, change)
+	origin := p.origins.resolve(ctx, change)
 	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
 	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
-		return p.block(r.Cluster, askAgain(origin.err))
+		return p.block(r.Cluster, retryVerdict(origin.err))
 	}
-	earlier, err := p.earlierRules(ctx, change, r.Risks)
-	original, originalErr := p.rulesBefore(change, applied)
-	if err = cmp.Or(err, originalErr); err != nil {
-		return p.block(r.Cluster, askAgain(fmt.Errorf("check the earlier rules: %w", err)))
+	byBaseline, err := p.baselineDecider(ctx, change, r.Risks)
+	byPreChangeRules, preChangeErr := p.preChangeDecider(change, applied)
+	if err = cmp.Or(err, preChangeErr); err != nil {
+		return p.block(r.Cluster, retryVerdict(fmt.Errorf("check the earlier rules: %w", err)))
 	}
 	q := rules.Question{
 		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk, Risks: r.Risks,
-		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, Unknown: origin.uncounted,
+		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, Unknown: origin.uncountedReason,
 		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
 		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,
 	}
-	d := Decision{Verdict: p.admitAmongShards(ctx, q, r.Digest, r.Commit, earlier, original), PullRequest: origin.pullRequest, Approvers: origin.approvers()}
+	d := Decision{Verdict: p.admitAmongShards(ctx, q, r.Digest, r.Commit, byBaseline, byPreChangeRules), PullRequest: origin.pullRequest, Approvers: origin.formatApprovers()}
 	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
 		d.Override = fmt.Sprintf("%s (%s)", override, q.OverriddenBy)
 	}
 	return d
 }
 
-// askAgain gives Git or its host a minute to answer.
-func askAgain(why error) rules.Verdict {
+// retryVerdict returns a verdict to wait one minute, for when Git or the Git host could not be read.
+func retryVerdict(why error) rules.Verdict {
 	return rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.ApprovalsUnknown, "why", why), Until: time.Now().Add(time.Minute)}
 }
 
-// admit asks the rules and marks the cluster busy under one lock, so that a limit on clusters at once holds however many ask
-// at the same time.
-func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...judge) rules.Verdict {
+// admit evaluates the current rules, then any earlier versions, and marks the cluster busy if all of them allow the change. It
+// does so under one lock, so that concurrent calls cannot exceed a concurrency limit.
+func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...decideFunc) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
 	q.Begun = progress.Busy != "" && progress.Busy == digest
 	q.Place = progress.Risk
-	if q.Risk > diff.RiskNothing { // else no rule is asked
-		q.Others = p.others(q.Cluster)
+	if q.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
+		q.Others = p.describeOtherClusters(q.Cluster)
 	}
 	verdict := p.book.Rules.Decide(q)
-	for _, judge := range earlier {
-		if verdict.Answer == rules.Proceed && judge != nil && q.Risk > diff.RiskNothing {
-			if v := judge(q); v.Answer != rules.Proceed {
+	for _, decide := range earlier {
+		if verdict.Answer == rules.Proceed && decide != nil && q.Risk > diff.RiskNothing {
+			if v := decide(q); v.Answer != rules.Proceed {
 				verdict = v
 			}
 		}
@@ -114,15 +115,17 @@ func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...ju
 	return verdict
 }
 
-func (p *Promotion) block(cluster string, why rules.Verdict) Decision {
+// block marks the cluster as blocked and returns the verdict as a Decision.
+func (p *Promotion) block(cluster string, verdict rules.Verdict) Decision {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.blocked[cluster] = true
-	return Decision{Verdict: why}
+	return Decision{Verdict: verdict}
 }
 
-// others describes all clusters except one to the rules, and the manifests that cannot be read. The caller holds p.mu.
-func (p *Promotion) others(except string) []rules.Other {
+// describeOtherClusters returns the state of every cluster but one, as input for the rules. It includes clusters whose manifests
+// cannot be read. The caller holds p.mu.
+func (p *Promotion) describeOtherClusters(except string) []rules.Other {
 	var others []rules.Other
 	for _, c := range p.clusters {
 		if c.Name == except && c.Digest != "" {
@@ -140,30 +143,32 @@ func (p *Promotion) others(except string) []rules.Other {
 		if o.Current && progress.Trouble == "" {
 			o.Healthy = progress.Healthy
 		}
-		p.discountStale(c, &o)
+		p.clearStaleHealth(c, &o)
 		others = append(others, o)
 	}
-	// A change is still in progress when a later commit breaks the manifests of its cluster.
+	// A cluster stays busy even if a later commit makes its manifests unreadable.
 	for _, name := range slices.Sorted(maps.Keys(p.state.Progress)) {
-		if progress := p.state.Progress[name]; progress.Busy != "" && p.cluster(name).Digest == "" {
+		if progress := p.state.Progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {
 			others = append(others, rules.Other{Cluster: name, Busy: true, Risk: progress.Risk})
 		}
 	}
 	return others
 }
 
-// DecideOrder says whether the environments before that of a manifest have applied the head, and have been healthy with it for its soak time.
+// DecideOrder checks whether the environments that precede the manifest at path have applied the head, and have been healthy with
+// it for the soak time.
 func (p *Promotion) DecideOrder(path string) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.book.Rules.DecideOrder(rules.Question{Now: time.Now(), Path: path, Others: p.others("")})
+	return p.book.Rules.DecideOrder(rules.Question{Now: time.Now(), Path: path, Others: p.describeOtherClusters("")})
 }
 
-// IsSettled reports that a cluster has applied its manifests of the head, and has been healthy with them.
+// IsSettled reports whether a cluster has applied its manifests at the head and has been healthy with them. It is also true for a
+// cluster that the head does not describe, such as one that follows another ref.
 func (p *Promotion) IsSettled(cluster string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := p.cluster(cluster)
+	c := p.findCluster(cluster)
 	progress := p.state.Progress[cluster]
-	return c.Digest == "" || progress.Digest == c.Digest && !progress.Healthy.IsZero() // one that follows another ref is not known here
+	return c.Digest == "" || progress.Digest == c.Digest && !progress.Healthy.IsZero()
 }

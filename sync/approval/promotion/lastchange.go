@@ -1,9 +1,9 @@
 package promotion
 
-// LastChange finds the last commit of the branch, up to head, that changed the files of a cluster. It returns head if that is unknown.
+// LastChange returns the last commit up to head that changed the cluster's files. It returns head if that commit cannot be found.
 func (p *Promotion) LastChange(cluster, head string) string {
 	p.mu.Lock()
-	c := p.cluster(cluster)
+	c := p.findCluster(cluster)
 	p.mu.Unlock()
 	commits, err := p.cfg.History.Landings("", head, c.Has)
 	if err != nil || len(commits) == 0 {

@@ -17,32 +17,32 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// History is the part of a repository that the rules are decided from; gitrepo.Repo is one.
+// History reads files and commits from the repository. gitrepo.Repo implements it.
 type History interface {
 	File(commit, path string) ([]byte, error)
 	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
 	Holds(commit, older string) (bool, error)
 }
 
-// Reviews is the part of a Git host that knows who agreed to what; a host.Host is one.
+// Reviews reads pull requests, reviews and permissions from the Git host. host.Host implements it.
 type Reviews interface {
-	// Merged is the pull request that brought a commit to a branch; host.ErrNotFound if none did.
+	// Merged returns the pull request that merged a commit into a branch, or host.ErrNotFound if there is none.
 	Merged(ctx context.Context, branch, commit string) (host.PullRequest, error)
 	Reviews(ctx context.Context, number int) ([]host.Review, error)
 	Role(ctx context.Context, user string) (host.Role, error)
 	host.Teams
 }
 
-// Approval is a person's approval, on a pull request, of exactly what the manifests of a cluster say.
+// An Approval is a reviewer's approval, given on a pull request, of one exact version of a cluster's manifests.
 type Approval struct {
 	By, Author  string
 	PullRequest int
-	// CoversUnapplied says that the reviewer was shown the plan, and approved a commit that has exactly these manifests.
+	// CoversUnapplied is true if the reviewer was shown the plan and approved a commit that has exactly these manifests.
 	CoversUnapplied bool
 }
 
-// origins tells how changes came to the branch, and who agreed to them.
-type origins struct {
+// An originResolver finds out who wrote, merged and approved the changes on the branch.
+type originResolver struct {
 	cfg Config
 
 	merges cache[merge]
@@ -50,54 +50,61 @@ type origins struct {
 	teams  cache[bool] // by team and user
 }
 
-// indexLimit is how long a host may take to know which pull request brought a commit.
-const indexLimit = 2 * time.Minute
+// maxIndexDelay is how long the Git host may take to associate a new commit with its pull request.
+const maxIndexDelay = 2 * time.Minute
 
 // A change is the commits after base, up to head, that touch certain files.
 type change struct {
 	base, head string
-	// allowed is the last commit that the rules let the cluster begin to apply; empty if there is none.
+	// allowed is the last commit that the rules allowed the cluster to start applying. It is empty if there is none.
 	allowed string
 	touches func(path string) bool
-	// cluster is zero for a change of the rules.
+	// cluster is the zero value for a change to the rules.
 	cluster Cluster
 	// formerPath is the cluster's Path at base; empty if it is unknown.
 	formerPath string
-	// codeowners, if set, is the text to go by instead of the repository's.
+	// codeowners, if set, is used instead of the repository's CODEOWNERS file.
 	codeowners *string
 }
 
-// Has reports whether a file is among the cluster's manifests, or among the files that they are made from.
+// Has reports whether path is one of the cluster's manifests, or a file that they are generated from.
 func (c Cluster) Has(path string) bool {
 	return c.contains(path) || gitrepo.DependsOn(c.Inputs, path)
 }
 
-// filesSince also matches the folder that the cluster was applied from: the approval of a move must not cover what was pushed there.
+// filesSince returns a function that matches the cluster's files, both in its current folder and in the folder that it was last
+// applied from. Otherwise the approval of a move would also cover unreviewed pushes to the old folder.
 func (c Cluster) filesSince(applied progress) func(path string) bool {
 	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)}
 	return func(path string) bool { return c.Has(path) || before.Has(path) }
 }
 
+// contains reports whether path is inside the cluster's unit.
 func (c Cluster) contains(path string) bool {
-	return c.Unit == "" || c.Unit == "." || path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
+	if c.Unit == "" || c.Unit == "." { // the unit is the whole repository
+		return true
+	}
+	return path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")
 }
 
-// An origin is who wrote a change, and who approved it. A change may have come by several merges.
+// An origin records who wrote a change and who approved it. A change can consist of several merges.
 type origin struct {
 	// author and pullRequest are those of the last merge.
 	author, pullRequest string
-	// mergedBy is who put the head on its branch; empty unless the host says so.
+	// mergedBy is the user who merged the head commit. It is empty unless the Git host reports it.
 	mergedBy string
-	// approvals are of reviewers who approved every merge, or their result, and wrote none. owners own the files of all.
+	// approvals are the reviewers who approved every merge, or the combined result, and who wrote none of them.
 	approvals []rules.Person
-	owners    []string
-	// uncounted says why there may be approvals that do not count.
-	uncounted condition.Condition
-	// err says why Git or its host must be asked again.
+	// owners are the code owners who own the changed files of every merge.
+	owners []string
+	// uncountedReason explains why some approvals may not have been counted.
+	uncountedReason condition.Condition
+	// err is set if Git or the Git host could not be read. The caller should retry.
 	err error
 }
 
-func (o origin) approvers() string {
+// formatApprovers returns the approvers' names, sorted and separated by commas.
+func (o origin) formatApprovers() string {
 	var names []string
 	for _, p := range o.approvals {
 		names = append(names, p.Name)
@@ -106,19 +113,22 @@ func (o origin) approvers() string {
 	return strings.Join(slices.Compact(names), ", ")
 }
 
-// A merge is what the host says of one commit of the branch.
+// A merge is what the Git host reports about one commit of the branch.
 type merge struct {
+	// found is true if a pull request merged the commit.
 	found       bool
 	pullRequest host.PullRequest
-	approved    []string
-	// against are those whose last word is no approval.
-	against []string
-	stale   int
+	approvers   []string
+	// objectors are the reviewers whose latest review is not an approval.
+	objectors []string
+	// staleApprovals counts the approvals that were given for an earlier head of the pull request.
+	staleApprovals int
 }
 
-// of finds who approved a change: those who approved each of its commits, and those who approved the plan of all of them.
-func (o *origins) of(ctx context.Context, c change) origin {
-	head, err := o.merge(ctx, c.head)
+// resolve finds the author and the approvers of a change. An approver has approved either each of its commits, or the plan that
+// covers all of them.
+func (o *originResolver) resolve(ctx context.Context, c change) origin {
+	head, err := o.lookUpMerge(ctx, c.head)
 	if err != nil {
 		return origin{err: err}
 	}
@@ -128,12 +138,12 @@ func (o *origins) of(ctx context.Context, c change) origin {
 	}
 	out := origin{mergedBy: head.pullRequest.MergedBy}
 	if o.cfg.Reviews == nil {
-		out.uncounted = condition.Of(condition.ApprovalsNeedHost)
+		out.uncountedReason = condition.Of(condition.ApprovalsNeedHost)
 	}
 	all := make([]branchCommit, len(landings))
 	for i, l := range landings {
 		all[i].Landing = l
-		if all[i].merge, err = o.merge(ctx, l.Hash); err != nil {
+		if all[i].merge, err = o.lookUpMerge(ctx, l.Hash); err != nil {
 			return origin{err: err}
 		}
 	}
@@ -142,78 +152,81 @@ func (o *origins) of(ctx context.Context, c change) origin {
 		commits = dropReverted(all, c.touches)
 	}
 	for i, b := range commits {
-		if err := o.join(ctx, &out, b, c, i == 0); err != nil {
+		if err := o.addCommit(ctx, &out, b, c, i == 0); err != nil {
 			return origin{err: err}
 		}
 	}
 	out.approvals = slices.DeleteFunc(out.approvals, func(p rules.Person) bool {
 		return slices.ContainsFunc(commits, func(b branchCommit) bool { return strings.EqualFold(b.pullRequest.Author, p.Name) })
 	})
-	if err := o.supersede(ctx, &out, c, all); err != nil {
+	if err := o.addPlanApprovers(ctx, &out, c, all); err != nil {
 		return origin{err: err}
 	}
-	o.discountEditor(&out, commits, c.cluster.Digest)
+	o.dropPossibleSelfApproval(&out, commits, c.cluster.Digest)
 	return out
 }
 
-// discountEditor keeps a user from approving their own commit in a pull request that the service opened. The host names the service as
-// the author, and does not say who pushed: of two approvers, one is another user.
-func (o *origins) discountEditor(out *origin, commits []branchCommit, digest string) {
-	if o.cfg.IsEditedUpgrade == nil || slices.ContainsFunc(out.approvals, func(p rules.Person) bool { return !strings.EqualFold(p.Name, out.approvals[0].Name) }) {
+// dropPossibleSelfApproval stops a user from approving their own commit in a pull request that the service opened. The Git host
+// names the service as the author and does not say who pushed, so a single approver may be the editor and is not counted. With
+// two approvers, at least one is another user.
+func (o *originResolver) dropPossibleSelfApproval(out *origin, commits []branchCommit, digest string) {
+	hasSeveralApprovers := slices.ContainsFunc(out.approvals, func(p rules.Person) bool { return !strings.EqualFold(p.Name, out.approvals[0].Name) })
+	if o.cfg.IsEditedUpgrade == nil || hasSeveralApprovers {
 		return
 	}
 	for _, m := range commits {
 		if m.found && o.cfg.IsEditedUpgrade(m.pullRequest.Number, m.pullRequest.Head, digest) {
 			out.approvals = nil
-			out.uncounted = condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
+			out.uncountedReason = condition.Of(condition.UpgradeEdited, "number", m.pullRequest.Number)
 		}
 	}
 }
 
-// join takes in one merge of a change, newest first.
-func (o *origins) join(ctx context.Context, out *origin, b branchCommit, c change, first bool) error {
-	l := b.Landing
-	p := b.merge
-	owners, err := o.owners(l, c)
+// addCommit folds one commit of a change into out. Commits must be added newest first. The newest sets the author, approvers and
+// owners. Each older one narrows the approvers and owners to those that it shares.
+func (o *originResolver) addCommit(ctx context.Context, out *origin, b branchCommit, c change, isNewest bool) error {
+	landing := b.Landing
+	m := b.merge
+	owners, err := o.findOwners(landing, c)
 	if err != nil {
 		return err
 	}
-	stored, err := o.listApprovers(ctx, c, p, func(a Approval) bool { return first || a.PullRequest == p.pullRequest.Number })
+	stored, err := o.listApprovers(ctx, c, m, func(a Approval) bool { return isNewest || a.PullRequest == m.pullRequest.Number })
 	if err != nil {
 		return err
 	}
 	var reviewers []rules.Person
-	for _, name := range slices.Concat(p.approved, stored) {
+	for _, name := range slices.Concat(m.approvers, stored) {
 		reviewers = append(reviewers, rules.Person{Name: name})
 	}
-	if first {
-		out.author = l.Author
+	if isNewest {
+		out.author = landing.Author
 		out.approvals = reviewers
 		out.owners = owners
 	} else {
-		out.approvals = both(out.approvals, reviewers, func(p rules.Person) string { return p.Name })
-		out.owners = both(out.owners, owners, func(name string) string { return name })
+		out.approvals = intersectByName(out.approvals, reviewers, func(m rules.Person) string { return m.Name })
+		out.owners = intersectByName(out.owners, owners, func(name string) string { return name })
 	}
 	switch {
 	case o.cfg.Reviews == nil:
 	case b.isUnindexed():
-		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", l.Hash)
-	case !p.found:
-		out.uncounted = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", l.Hash))
+		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", landing.Hash)
+	case !m.found:
+		out.uncountedReason = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", landing.Hash))
 	default:
-		if first {
-			out.author = p.pullRequest.Author
-			out.pullRequest = p.pullRequest.URL
+		if isNewest {
+			out.author = m.pullRequest.Author
+			out.pullRequest = m.pullRequest.URL
 		}
-		if p.stale > 0 {
-			out.uncounted = condition.Of(condition.ApprovalsStale, "number", p.pullRequest.Number, "count", p.stale)
+		if m.staleApprovals > 0 {
+			out.uncountedReason = condition.Of(condition.ApprovalsStale, "number", m.pullRequest.Number, "count", m.staleApprovals)
 		}
 	}
 	return nil
 }
 
-// addTeams notes for each approver which of the named teams they are in. A team that the host hides counts as empty.
-func (o *origins) addTeams(ctx context.Context, out *origin, names []string) {
+// addTeams records which of the named teams each approver belongs to. A team that the Git host refuses to show counts as empty.
+func (o *originResolver) addTeams(ctx context.Context, out *origin, names []string) {
 	if o.cfg.Reviews == nil {
 		return
 	}
@@ -222,35 +235,36 @@ func (o *origins) addTeams(ctx context.Context, out *origin, names []string) {
 			if strings.EqualFold(name, person.Name) {
 				continue
 			}
-			in, err := o.teams.get(name+" "+person.Name, func() (bool, error) { return o.cfg.Reviews.InTeam(ctx, name, person.Name) })
+			isMember, err := o.teams.get(name+" "+person.Name, func() (bool, error) { return o.cfg.Reviews.InTeam(ctx, name, person.Name) })
 			switch {
 			case errors.Is(err, host.ErrRefused):
-				out.uncounted = condition.Of(condition.TeamHidden, "team", name)
+				out.uncountedReason = condition.Of(condition.TeamHidden, "team", name)
 			case err != nil:
 				out.err = err
-			case in:
+			case isMember:
 				out.approvals[i].Teams = append(out.approvals[i].Teams, name)
 			}
 		}
 	}
 }
 
-// both are those of the first list whose name is in the second, too.
-func both[T any](one, other []T, name func(T) string) []T {
+// intersectByName returns the elements of one whose name also occurs in other, ignoring case. It modifies one.
+func intersectByName[T any](one, other []T, name func(T) string) []T {
 	return slices.DeleteFunc(one, func(a T) bool {
 		return !slices.ContainsFunc(other, func(b T) bool { return strings.EqualFold(name(a), name(b)) })
 	})
 }
 
-// merge asks the host about one commit.
-func (o *origins) merge(ctx context.Context, commit string) (merge, error) {
+// lookUpMerge returns the pull request and the reviews of a commit, from the cache if possible.
+func (o *originResolver) lookUpMerge(ctx context.Context, commit string) (merge, error) {
 	if o.cfg.Reviews == nil {
 		return merge{}, nil
 	}
-	return o.merges.get(commit, func() (merge, error) { return o.ask(ctx, commit) })
+	return o.merges.get(commit, func() (merge, error) { return o.fetchMerge(ctx, commit) })
 }
 
-func (o *origins) ask(ctx context.Context, commit string) (merge, error) {
+// fetchMerge reads the pull request of a commit from the Git host and classifies its reviews.
+func (o *originResolver) fetchMerge(ctx context.Context, commit string) (merge, error) {
 	pr, err := o.cfg.Reviews.Merged(ctx, o.cfg.Branch, commit)
 	if errors.Is(err, host.ErrNotFound) {
 		return merge{}, nil
@@ -258,46 +272,47 @@ func (o *origins) ask(ctx context.Context, commit string) (merge, error) {
 	if err != nil {
 		return merge{}, err
 	}
-	p := merge{found: true, pullRequest: pr}
-	given, err := o.cfg.Reviews.Reviews(ctx, pr.Number)
+	m := merge{found: true, pullRequest: pr}
+	reviews, err := o.cfg.Reviews.Reviews(ctx, pr.Number)
 	if err != nil {
-		return p, err
+		return m, err
 	}
-	for _, r := range given {
+	for _, r := range reviews {
 		switch {
 		case !r.Approved:
-			p.against = append(p.against, r.Author)
+			m.objectors = append(m.objectors, r.Author)
 		case r.Commit != "" && r.Commit != pr.Head:
-			p.stale++ // unless a host gives approvals to the pull request as a whole, they are for what was seen
+			m.staleApprovals++ // an approval covers only the reviewed commit, unless the host reports no commit
 		default:
-			may, err := o.mayWrite(ctx, r.Author)
+			canWrite, err := o.hasWriteAccess(ctx, r.Author)
 			if err != nil {
-				return p, err
+				return m, err
 			}
-			if may {
-				p.approved = append(p.approved, r.Author)
+			if canWrite {
+				m.approvers = append(m.approvers, r.Author)
 			}
 		}
 	}
-	return p, nil
+	return m, nil
 }
 
-// mayWrite tells whose word counts: any user may approve a public pull request.
-func (o *origins) mayWrite(ctx context.Context, user string) (bool, error) {
+// hasWriteAccess reports whether a user may write to the repository. Only such users' approvals count, because any user can
+// approve a pull request in a public repository.
+func (o *originResolver) hasWriteAccess(ctx context.Context, user string) (bool, error) {
 	role, err := o.roles.get(user, func() (host.Role, error) { return o.cfg.Reviews.Role(ctx, user) })
 	return role >= host.Write, err
 }
 
-// owners own all manifests that the landing touches, as the repository said before it: no author appoints the owners of
-// their own change.
-func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
+// findOwners returns the code owners who own all manifests that the commit changes. It reads CODEOWNERS from the commit's parent,
+// so that authors cannot choose the owners of their own change.
+func (o *originResolver) findOwners(l gitrepo.Landing, c change) ([]string, error) {
 	var touched []string
 	for _, file := range l.Paths {
 		isInput := gitrepo.DependsOn(c.cluster.Inputs, file)
 		switch {
 		case !c.touches(file):
 		case isInput && (!c.cluster.contains(file) || !gitrepo.IsYAML(file)):
-			// The owners of a shared file do not speak for the clusters that use it.
+			// A change to a shared input needs the owners of the cluster that uses it, not the owners of the input.
 			touched = append(touched, c.cluster.Path, cmp.Or(c.formerPath, c.cluster.Path))
 		case gitrepo.IsYAML(file):
 			touched = append(touched, file)
@@ -319,7 +334,7 @@ func (o *origins) owners(l gitrepo.Landing, c change) ([]string, error) {
 	return rules.Owners(data, path.Dir(c.cluster.Path), touched)
 }
 
-// readOwners reads the file of owners that counts at a commit; empty if it has none.
+// readOwners returns the CODEOWNERS file that is in effect at a commit, or nil if there is none.
 func readOwners(history History, commit string) ([]byte, error) {
 	for _, name := range host.OwnersFiles() {
 		if data, err := history.File(commit, name); !errors.Is(err, fs.ErrNotExist) {

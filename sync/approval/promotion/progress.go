@@ -6,81 +6,90 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-// progress is how far a cluster is with its manifests.
+// progress records how far a cluster has got with applying its manifests.
 type progress struct {
-	// Digest is of the manifests that were last applied to their end. Commit is the last one at which the cluster also worked.
+	// Digest identifies the manifests that were last applied completely.
 	Digest string `json:"digest,omitempty"`
+	// Commit is the last commit at which the cluster was fully applied and working.
 	Commit string `json:"commit,omitempty"`
-	// Unit is where its manifests were at that commit.
+	// Unit is the folder or file of the cluster's manifests at Commit.
 	Unit string `json:"unit,omitempty"`
-	// Applied is the last commit at which nothing was left to change, and Path was its Cluster's file then.
+	// Applied is the last commit at which nothing was left to change.
 	Applied string `json:"appliedCommit,omitempty"`
-	Path    string `json:"path,omitempty"`
-	// Files was the hash of its unit then.
+	// Path is the file with the Cluster document at Applied.
+	Path string `json:"path,omitempty"`
+	// Files is the hash of the cluster's files at Applied.
 	Files string `json:"filesHash,omitempty"`
-	// Allowed is the last commit that the rules let the cluster begin to apply.
+	// Allowed is the last commit that the rules allowed the cluster to start applying.
 	Allowed string `json:"allowedCommit,omitempty"`
-	// Healthy is when its soak began.
+	// Healthy is when the cluster's soak time began.
 	Healthy time.Time `json:"healthySince,omitzero"`
-	// Trouble says why it has not been healthy since Troubled.
+	// Trouble explains why the cluster is unhealthy. Troubled is when it became unhealthy.
 	Trouble  string    `json:"unhealthyReason,omitempty"`
 	Troubled time.Time `json:"unhealthySince,omitzero"`
-	// Busy is the digest of the manifests that are being applied; empty once nothing is left to do. Risk is the highest of
-	// their plans, and Halted says that they do not get on.
-	Busy   string    `json:"applyingDigest,omitempty"`
-	Risk   diff.Risk `json:"risk,omitempty"`
-	Halted bool      `json:"halted,omitempty"`
+	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do.
+	Busy string `json:"applyingDigest,omitempty"`
+	// Risk is the highest risk of any plan since the cluster became busy.
+	Risk diff.Risk `json:"risk,omitempty"`
+	// Halted is true if the change in progress is stuck.
+	Halted bool `json:"halted,omitempty"`
 }
 
-// An Outcome is how a reconcile of a cluster ended.
+// An Outcome is the result of one reconcile of a cluster.
 type Outcome struct {
 	Cluster, Digest, Commit string
-	// Applied says that nothing is left to be changed; Converged, that the cluster works, too.
+	// Applied is true if nothing is left to change. Converged is true if the cluster also works.
 	Applied, Converged bool
-	// Halted says that the change does not get on by itself.
+	// Halted is true if the change cannot continue without intervention.
 	Halted bool
-	// Trouble says why the cluster does not count as healthy; empty if it does.
+	// Trouble explains why the cluster does not count as healthy. It is empty for a healthy cluster.
 	Trouble string
-	// Transient trouble ends by itself: instances that boot, an AWS that does not answer.
+	// Transient is true if Trouble is expected to clear by itself, such as booting instances or an unreachable AWS API.
 	Transient bool
 }
 
-// Record notes how a reconcile ended. It returns the blocked clusters that may go on now: the caller reconciles them again.
+// Record stores the outcome of a reconcile. It returns the blocked clusters that may be able to proceed now, which the caller
+// must reconcile again.
 func (p *Promotion) Record(o Outcome) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.cluster(o.Cluster).Digest != o.Digest {
-		return nil // the head has other manifests by now
+	c := p.findCluster(o.Cluster)
+	if c.Digest != o.Digest {
+		return nil // the manifests have changed since this reconcile began
 	}
 	before := p.state.Progress[o.Cluster]
-	now := before.after(o, time.Now().UTC().Round(0))
+	updated := before.withOutcome(o, time.Now().UTC().Round(0))
 	if o.Converged {
-		now.Unit = p.cluster(o.Cluster).Unit
+		updated.Unit = c.Unit
 	}
 	if o.Applied {
-		now.Applied, now.Path, now.Files = o.Commit, p.cluster(o.Cluster).Path, p.cluster(o.Cluster).Files
+		updated.Applied = o.Commit
+		updated.Path = c.Path
+		updated.Files = c.Files
 	}
-	p.setProgress(o.Cluster, now)
-	if now.sameForOthers(before) {
+	p.setProgress(o.Cluster, updated)
+	if updated.isEquivalentForOthers(before) {
 		return nil
 	}
-	return p.unblock(o.Cluster)
+	return p.unblockAllExcept(o.Cluster)
 }
 
-// sameForOthers reports that the rules would decide the same for every other cluster.
-func (p progress) sameForOthers(q progress) bool {
-	return p.Digest == q.Digest && (p.Trouble == "") == (q.Trouble == "") && p.Healthy.Equal(q.Healthy) &&
-		(p.Busy == "") == (q.Busy == "") && p.Halted == q.Halted
+// isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
+func (p progress) isEquivalentForOthers(q progress) bool {
+	sameHealth := (p.Trouble == "") == (q.Trouble == "") && p.Healthy.Equal(q.Healthy)
+	sameActivity := (p.Busy == "") == (q.Busy == "") && p.Halted == q.Halted
+	return p.Digest == q.Digest && sameHealth && sameActivity
 }
 
-// transientLimit is how long transient trouble may last before the soak begins anew: twice the time that kops allows an
-// instance to boot.
-const transientLimit = 30 * time.Minute
+// maxTransientDuration is how long a transient problem may last before the soak restarts. It is twice the time that kops allows
+// an instance to boot.
+const maxTransientDuration = 30 * time.Minute
 
-func (p progress) after(o Outcome, now time.Time) progress {
+// withOutcome returns the progress after a reconcile that ended with o at the time now.
+func (p progress) withOutcome(o Outcome, now time.Time) progress {
 	if o.Applied {
 		if p.Digest != o.Digest {
-			p.Healthy = time.Time{} // other manifests, another soak
+			p.Healthy = time.Time{} // new manifests restart the soak
 		}
 		p.Digest = o.Digest
 		p.Busy = ""
@@ -89,13 +98,13 @@ func (p progress) after(o Outcome, now time.Time) progress {
 	p.Halted = p.Busy != "" && o.Halted
 	trouble := o.Trouble
 	if p.Digest != o.Digest && !p.Halted {
-		trouble = "" // a change in progress is none
+		trouble = "" // disruption is expected while a change is in progress
 	}
 	if trouble != "" && p.Trouble == "" {
 		p.Troubled = now
 	}
-	lasted := !p.Troubled.IsZero() && now.Sub(p.Troubled) > transientLimit
-	if lasted || trouble != "" && !o.Transient {
+	lastedTooLong := !p.Troubled.IsZero() && now.Sub(p.Troubled) > maxTransientDuration
+	if lastedTooLong || trouble != "" && !o.Transient {
 		p.Healthy = time.Time{}
 	}
 	p.Trouble = trouble

@@ -11,38 +11,38 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Config is what a [Promotion] works with.
+// Config holds the dependencies of a [Promotion].
 type Config struct {
-	// History holds the rules, and how changes came to the branch; gitrepo.Repo does.
+	// History reads the rules and the commits of the branch. gitrepo.Repo implements it.
 	History History
-	// Reviews knows who approved what; nil without a Git host that has reviews.
+	// Reviews reads pull requests and their approvals. It is nil if the Git host has no reviews.
 	Reviews Reviews
-	// Approvals are those that were given by a comment; nil for none.
+	// Approvals returns the stored approvals of the cluster's manifests with the given digest. It may be nil.
 	Approvals func(cluster, digest string) []Approval
-	// IsEditedUpgrade reports that the service opened a pull request, and that a user changed what it does to the manifests with a
-	// digest; nil if the service opens none.
+	// IsEditedUpgrade reports whether the service opened the pull request and a user then changed the manifests with the given
+	// digest in it. It is nil if the service opens no pull requests.
 	IsEditedUpgrade func(number int, head, digest string) bool
-	// Branch is the one that is applied.
+	// Branch is the branch that the service applies.
 	Branch string
-	// State holds the progress of the clusters and the agreed rules over restarts.
+	// State persists the progress of the clusters and the last approved rules across restarts.
 	State *state.Document
 	// Shard is nil for a service that manages the whole repository.
 	Shard *Shard
 	Log   *slog.Logger
 }
 
-// A Promotion decides for all clusters of one repository. It is safe for concurrent use.
+// A Promotion applies the rules to all clusters of one repository. It is safe for concurrent use.
 type Promotion struct {
 	cfg     Config
-	origins *origins
+	origins *originResolver
 	// exchangeMu serializes the exchanges of reports with other shards. It is taken before mu.
 	exchangeMu sync.Mutex
 
 	mu       sync.Mutex
 	head     gitrepo.Commit
 	book     Rulebook
-	clusters []Cluster       // of the head, sorted by name
-	blocked  map[string]bool // the clusters that the rules keep waiting
+	clusters []Cluster       // the clusters at the head, sorted by name
+	blocked  map[string]bool // the clusters that the rules currently block
 	state    savedState
 	shards   shardState
 }
@@ -53,24 +53,24 @@ type savedState struct {
 	Baseline baseline            `json:"baseline"`
 }
 
-// A Cluster is one that the head of the branch describes.
+// A Cluster is a cluster as the head of the branch describes it.
 type Cluster struct {
 	Name string
-	// Unit is the folder of its manifests, or their file; Path is the file with its Cluster document.
+	// Unit is the folder or single file that holds the cluster's manifests. Path is the file with its Cluster document.
 	Unit, Path string
-	// Inputs are [gitrepo.Unit.Inputs]. A change of one is a change of the cluster.
+	// Inputs are the files that the manifests are generated from; see [gitrepo.Unit.Inputs]. Changing one changes the cluster.
 	Inputs []string
-	// Files is the hash of its unit.
+	// Files is the hash of the files in Unit.
 	Files string
-	// Digest is of its manifests. It is empty if they cannot be read, and Trouble says why.
+	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and Trouble explains why.
 	Digest, Trouble string
-	// Foreign says that it is outside of the folder of this shard.
+	// Foreign is true if the cluster is outside this shard's folder.
 	Foreign bool
 }
 
-// New makes a promotion, with what an earlier process knew of the clusters.
+// New creates a Promotion and loads the state that an earlier process saved. If that fails, it logs a warning and starts empty.
 func New(cfg Config) *Promotion {
-	p := &Promotion{cfg: cfg, origins: &origins{cfg: cfg}, state: savedState{Progress: map[string]progress{}}, blocked: map[string]bool{}}
+	p := &Promotion{cfg: cfg, origins: &originResolver{cfg: cfg}, state: savedState{Progress: map[string]progress{}}, blocked: map[string]bool{}}
 	if err := cfg.State.Load(&p.state); err != nil {
 		p.state = savedState{Progress: map[string]progress{}}
 		cfg.Log.Warn("what was known of the clusters is lost: every soak begins anew", "error", err)
@@ -78,22 +78,22 @@ func New(cfg Config) *Promotion {
 	return p
 }
 
-// Current are the rules of the head.
+// Current returns the rules at the head.
 func (p *Promotion) Current() Rulebook {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.book
 }
 
-// Head is the commit that the current rules are from; empty before the first.
+// Head returns the hash of the head commit and its rules. The hash is empty before the first [Promotion.SetHead].
 func (p *Promotion) Head() (string, Rulebook) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.head.Hash, p.book
 }
 
-// SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked: the caller
-// reconciles them again.
+// SetHead makes the rules and clusters of a commit the current ones. It returns the clusters that were blocked, which the caller
+// must reconcile again.
 func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Cluster) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,19 +101,19 @@ func (p *Promotion) SetHead(commit gitrepo.Commit, book Rulebook, clusters []Clu
 	p.book = book
 	p.clusters = clusters
 	slices.SortFunc(p.clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
-	// A cluster that seems removed may be in manifests that cannot be read.
+	// Drop the progress of removed clusters only if all manifests are readable. A missing cluster may be in an unreadable one.
 	if !slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Digest == "" }) {
-		maps.DeleteFunc(p.state.Progress, func(name string, _ progress) bool { return p.cluster(name).Digest == "" })
+		maps.DeleteFunc(p.state.Progress, func(name string, _ progress) bool { return p.findCluster(name).Digest == "" })
 	}
 	p.adoptBaseline()
 	p.adoptReports()
-	p.noteHead()
-	p.save()
-	return p.unblock("")
+	p.updateBaselineFromHead()
+	p.saveState()
+	return p.unblockAllExcept("")
 }
 
-// cluster is zero if the head has no readable manifests of that name. The caller holds p.mu.
-func (p *Promotion) cluster(name string) Cluster {
+// findCluster returns the named cluster at the head, or the zero value if it has no readable manifests. The caller holds p.mu.
+func (p *Promotion) findCluster(name string) Cluster {
 	i, _ := slices.BinarySearchFunc(p.clusters, name, func(c Cluster, name string) int { return strings.Compare(c.Name, name) })
 	for ; i < len(p.clusters) && p.clusters[i].Name == name; i++ {
 		if p.clusters[i].Digest != "" {
@@ -123,28 +123,29 @@ func (p *Promotion) cluster(name string) Cluster {
 	return Cluster{}
 }
 
-// unblock forgets and returns the blocked clusters, except one. The caller holds p.mu.
-func (p *Promotion) unblock(except string) []string {
+// unblockAllExcept clears the blocked mark of every cluster but one, and returns the cleared names. The caller holds p.mu.
+func (p *Promotion) unblockAllExcept(except string) []string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.blocked)), func(name string) bool { return name == except })
 	maps.DeleteFunc(p.blocked, func(name string, _ bool) bool { return name != except })
 	return names
 }
 
-// setProgress also saves it. A commit that left the cluster's files alone is only saved with the next change: the commits
-// between it and the saved one have nothing to approve. The caller holds p.mu.
-func (p *Promotion) setProgress(cluster string, now progress) {
+// setProgress updates a cluster's progress and saves the state if it changed. An update that only advances the commit, with the
+// cluster's files unchanged, is not saved until the next real change: the commits in between have nothing to approve. The caller
+// holds p.mu.
+func (p *Promotion) setProgress(cluster string, updated progress) {
 	before := p.state.Progress[cluster]
-	p.state.Progress[cluster] = now
-	if before.Commit == before.Applied && now.Commit == now.Applied && before.Files != "" {
-		before.Commit = now.Commit
-		before.Applied = now.Applied
+	p.state.Progress[cluster] = updated
+	if before.Commit == before.Applied && updated.Commit == updated.Applied && before.Files != "" {
+		before.Commit = updated.Commit
+		before.Applied = updated.Applied
 	}
-	if before != now {
-		p.save()
+	if before != updated {
+		p.saveState()
 	}
 }
 
-func (p *Promotion) save() {
+func (p *Promotion) saveState() {
 	if err := p.cfg.State.SaveBatched(&p.mu, func() any { return p.state }); err != nil {
 		p.cfg.Log.Warn("what is known of the clusters is not kept over a restart", "error", err)
 	}

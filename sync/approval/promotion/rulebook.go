@@ -12,21 +12,21 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// Rulebook is quorate.yaml as one commit has it.
+// A Rulebook is the content of quorate.yaml and CODEOWNERS at one commit.
 type Rulebook struct {
 	Rules    rules.Rules
 	Problems []desired.Problem
-	// Text of the file; empty without one.
+	// Text is the content of quorate.yaml. It is empty if the file does not exist.
 	Text string
-	// Owners is the text of CODEOWNERS, whom the rules may ask.
+	// Owners is the content of CODEOWNERS, which approval rules can refer to.
 	Owners string
 }
 
-// Read reads the rules of a commit. A commit without them has none, and whatever is wrong with the
-// file itself is a problem; an error says that it could not be read.
+// Read reads the rules at a commit. A commit without quorate.yaml has no rules. An invalid file is reported in Problems. An error
+// means that Git could not be read.
 func (p *Promotion) Read(commit string) (Rulebook, error) {
 	owners, err := readOwners(p.cfg.History, commit)
-	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // which names no owners
+	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // an oversized CODEOWNERS is treated as empty
 		return Rulebook{}, err
 	}
 	data, err := p.cfg.History.File(commit, rules.File)
@@ -43,7 +43,7 @@ func (p *Promotion) Read(commit string) (Rulebook, error) {
 	return b, nil
 }
 
-// Broken is why the rules cannot be used; the zero condition if they can.
+// Broken returns the reason why the rules are invalid, or the zero condition if they are valid.
 func (b Rulebook) Broken() condition.Condition {
 	if len(b.Problems) == 0 {
 		return condition.Condition{}
@@ -51,7 +51,7 @@ func (b Rulebook) Broken() condition.Condition {
 	return condition.Of(condition.RulesBroken, "why", desired.Brief(b.Problems))
 }
 
-// Summary is a sentence about rules that are not broken.
+// Summary describes valid rules in one sentence.
 func (b Rulebook) Summary() string {
 	if b.Text == "" {
 		return "there are no rules any more: every change proceeds at once, when those before have allowed it"

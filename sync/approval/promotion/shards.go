@@ -17,27 +17,28 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// ShardsRef is the notes ref on which each shard of a repository has a report. See docs/adr/0049-shards.md.
+// ShardsRef is the Git notes ref on which each shard of a repository publishes its report. See docs/adr/0049-shards.md.
 const ShardsRef = "refs/notes/quorate-shards"
 
 const reportsFolder = "shards"
 
-// reportHeartbeats is for how many heartbeats a report is valid.
+// reportHeartbeats is the number of heartbeat intervals after which a report expires.
 const reportHeartbeats = 3
 
 // A Shard is a service that manages one folder of a repository.
 type Shard struct {
-	// Folder is its path in the repository, and Follows its branch, tag or commit.
+	// Folder is the shard's path in the repository. Follows is the branch, tag or commit that it applies.
 	Folder, Follows string
 	// Name is the value of --shard.
 	Name string
-	// Heartbeat is how often a report is written although nothing has changed.
+	// Heartbeat is how often the report is rewritten even if nothing has changed.
 	Heartbeat time.Duration
 	// Write is [gitrepo.Repo.WriteNotes] for [ShardsRef].
 	Write func(context.Context, func(*gitrepo.Notes) error) error
 }
 
-// Declared says that the operator has named it a shard. Otherwise it reports only while there are rules and other clusters.
+// Declared reports whether the operator set --shard. An undeclared shard publishes a report only while the repository has rules
+// and has clusters outside the shard's folder.
 func (s *Shard) Declared() bool { return s.Name != "" }
 
 // Contains reports whether a path of the repository is in the shard's folder.
@@ -49,54 +50,60 @@ func (s *Shard) reportFile() string {
 	return fmt.Sprintf("%s/%.8x.json", reportsFolder, sha256.Sum256([]byte(s.Follows+"\x00"+s.Folder)))
 }
 
-// A report is what one shard tells the others.
+// A report is the state that one shard publishes for the other shards.
 type report struct {
 	Name    string    `json:"name,omitempty"`
 	Folder  string    `json:"folder"`
 	Follows string    `json:"follows"`
 	Written time.Time `json:"written"`
 	Expires time.Time `json:"expires"`
-	// Managed are its clusters. Progress also has those that were moved away, until their new shard has applied them.
+	// Managed names the shard's clusters. Progress also keeps clusters that were moved away, until their new shard has applied
+	// them.
 	Managed  []string            `json:"managed"`
 	Progress map[string]progress `json:"clusters"`
 	Baseline baseline            `json:"baseline"`
 }
 
-// shardState is what is known of the other shards. [Promotion.mu] guards it.
+// shardState holds what this shard knows about the other shards. [Promotion.mu] guards it.
 type shardState struct {
-	// reports are those of the others, the oldest first. read is false until they have been read once.
+	// reports are the other shards' reports, oldest first.
 	reports []report
-	read    bool
-	// expires is, by cluster, when the report of its shard becomes stale.
+	// loaded is false until the reports have been read once.
+	loaded bool
+	// expires maps a cluster name to the expiry time of its shard's report.
 	expires map[string]time.Time
-	// wake says that blocked clusters may get another verdict now.
-	wake bool
+	// needsRecheck is true if blocked clusters may get a different verdict now.
+	needsRecheck bool
 }
 
-// ErrReportsUnread says that a shard must not accept a commit yet: it may have been given a cluster with a history.
+// ErrReportsUnread means that a new shard must not accept a commit yet. It may have taken over a cluster whose progress is only
+// in another shard's report.
 var ErrReportsUnread = errors.New("the reports of the other shards have not been read yet")
 
-// ExchangeReports publishes the progress of this shard's clusters, and reads that of the others. It returns the blocked clusters
-// that may go on now. It does nothing for a service that shares its repository with none.
+// ExchangeReports publishes the progress of this shard's clusters and reads the other shards' reports. It returns the blocked
+// clusters that may be able to proceed now. It does nothing if the service does not share its repository.
 func (p *Promotion) ExchangeReports(ctx context.Context) (unblocked []string, err error) {
 	if !p.isSharing() {
 		return nil, nil
 	}
 	p.exchangeMu.Lock()
 	defer p.exchangeMu.Unlock()
-	err = p.exchange(ctx, func() {})
+	err = p.syncReports(ctx, func() {})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err != nil && !p.shards.read && p.cfg.Shard.Declared() && p.state.Baseline.Commit == "" {
+	isNewShard := p.cfg.Shard.Declared() && p.state.Baseline.Commit == ""
+	if err != nil && !p.shards.loaded && isNewShard {
 		err = fmt.Errorf("%w: %w", ErrReportsUnread, err)
 	}
-	if p.shards.wake {
-		p.shards.wake, unblocked = false, p.unblock("")
+	if p.shards.needsRecheck {
+		p.shards.needsRecheck = false
+		unblocked = p.unblockAllExcept("")
 	}
 	return unblocked, err
 }
 
-// FindShardConflict says which running shard has the same name as this one, or a folder that overlaps; empty if there is none.
+// FindShardConflict returns a message if another running shard has the same name as this one, or an overlapping folder. It
+// returns an empty string if there is no conflict.
 func (p *Promotion) FindShardConflict() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,15 +119,23 @@ func (p *Promotion) FindShardConflict() string {
 	return ""
 }
 
+// isSharing reports whether this service exchanges reports with other shards.
 func (p *Promotion) isSharing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.cfg.Shard != nil && (p.cfg.Shard.Declared() || p.book.Text != "" && slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Foreign }))
+	if p.cfg.Shard == nil {
+		return false
+	}
+	if p.cfg.Shard.Declared() {
+		return true
+	}
+	hasRules := p.book.Text != ""
+	return hasRules && slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Foreign })
 }
 
-// exchange reads all reports, calls decide, and writes this shard's. If another shard has pushed meanwhile, it starts over. The
-// caller holds p.exchangeMu.
-func (p *Promotion) exchange(ctx context.Context, decide func()) error {
+// syncReports reads all reports, calls decide, and writes this shard's report. If another shard pushes in the meantime, it starts
+// over, so decide can run more than once. The caller holds p.exchangeMu.
+func (p *Promotion) syncReports(ctx context.Context, decide func()) error {
 	return p.cfg.Shard.Write(ctx, func(notes *gitrepo.Notes) error {
 		own, others, err := p.readReports(notes)
 		if err != nil {
@@ -128,7 +143,7 @@ func (p *Promotion) exchange(ctx context.Context, decide func()) error {
 		}
 		p.mu.Lock()
 		p.shards.reports = others
-		p.shards.read = true
+		p.shards.loaded = true
 		p.adoptReports()
 		p.mu.Unlock()
 		decide()
@@ -140,7 +155,8 @@ func (p *Promotion) exchange(ctx context.Context, decide func()) error {
 	})
 }
 
-// readReports skips a damaged report, so its clusters are unknown.
+// readReports returns this shard's report and the others, oldest first. It skips an unreadable report, so the state of that
+// shard's clusters is unknown.
 func (p *Promotion) readReports(notes *gitrepo.Notes) (own report, others []report, err error) {
 	names, err := notes.Names(reportsFolder)
 	if err != nil {
@@ -164,7 +180,8 @@ func (p *Promotion) readReports(notes *gitrepo.Notes) (own report, others []repo
 	return own, others, nil
 }
 
-// nextReport is nil if the last one is still good, or if no commit has been read.
+// nextReport returns this shard's new report as JSON. It returns nil if there is no head yet, or if the last report is unchanged
+// and newer than one heartbeat.
 func (p *Promotion) nextReport(last report) ([]byte, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +189,7 @@ func (p *Promotion) nextReport(last report) ([]byte, error) {
 	now := time.Now().UTC()
 	next := report{Name: shard.Name, Folder: shard.Folder, Follows: shard.Follows, Written: last.Written, Expires: last.Expires, Progress: map[string]progress{}, Baseline: p.state.Baseline}
 	for name, progress := range p.state.Progress {
-		c := p.cluster(name)
+		c := p.findCluster(name)
 		if !c.Foreign {
 			next.Managed = append(next.Managed, name)
 		}
@@ -184,11 +201,13 @@ func (p *Promotion) nextReport(last report) ([]byte, error) {
 	if p.head.Hash == "" || reflect.DeepEqual(next, last) && now.Sub(last.Written).Abs() < shard.Heartbeat {
 		return nil, nil
 	}
-	next.Written, next.Expires = now, now.Add(reportHeartbeats*shard.Heartbeat)
+	next.Written = now
+	next.Expires = now.Add(reportHeartbeats * shard.Heartbeat)
 	return json.MarshalIndent(next, "", " ")
 }
 
-// adoptReports copies the progress of other shards' clusters, so a cluster that is moved here has its history. The caller holds p.mu.
+// adoptReports copies the progress of other shards' clusters from their reports. A cluster that is moved to this shard therefore
+// keeps its progress. The caller holds p.mu.
 func (p *Promotion) adoptReports() {
 	managed := map[string]progress{}
 	known := map[string]progress{}
@@ -196,7 +215,8 @@ func (p *Promotion) adoptReports() {
 	for _, r := range p.shards.reports {
 		maps.Copy(known, r.Progress)
 		for _, name := range r.Managed {
-			if managed[name] = r.Progress[name]; time.Now().Before(r.Expires) {
+			managed[name] = r.Progress[name]
+			if time.Now().Before(r.Expires) {
 				expires[name] = r.Expires
 			} else {
 				delete(expires, name)
@@ -204,19 +224,20 @@ func (p *Promotion) adoptReports() {
 		}
 	}
 	for _, c := range p.clusters {
-		before, has := p.state.Progress[c.Name]
-		if now, reported := managed[c.Name]; c.Foreign && reported {
-			p.shards.wake = p.shards.wake || !now.sameForOthers(before) || expires[c.Name].IsZero() != p.shards.expires[c.Name].IsZero()
-			p.setProgress(c.Name, now)
-		} else if now, reported := known[c.Name]; reported && (!has || p.isOutdatedCopy(before, now)) {
-			p.setProgress(c.Name, now)
+		before, isTracked := p.state.Progress[c.Name]
+		if reportedProgress, found := managed[c.Name]; c.Foreign && found {
+			freshnessChanged := expires[c.Name].IsZero() != p.shards.expires[c.Name].IsZero()
+			p.shards.needsRecheck = p.shards.needsRecheck || !reportedProgress.isEquivalentForOthers(before) || freshnessChanged
+			p.setProgress(c.Name, reportedProgress)
+		} else if reportedProgress, found := known[c.Name]; found && (!isTracked || p.isOutdatedCopy(before, reportedProgress)) {
+			p.setProgress(c.Name, reportedProgress)
 		}
 	}
 	p.shards.expires = expires
 }
 
-// isOutdatedCopy reports whether the former shard of a moved cluster has applied more than this one knows. Its last report can
-// arrive after the commit that moves the cluster.
+// isOutdatedCopy reports whether the former shard of a moved cluster has applied more than this shard knows of. That happens if
+// the former shard's last report arrives after the commit that moves the cluster.
 func (p *Promotion) isOutdatedCopy(own, reported progress) bool {
 	if p.cfg.Shard.Contains(own.Path) || own.Busy != "" {
 		return false // this shard has taken over
@@ -224,33 +245,34 @@ func (p *Promotion) isOutdatedCopy(own, reported progress) bool {
 	return own.Applied != reported.Applied
 }
 
-// adoptBaseline lets a new shard begin with the rules that the others have agreed to, and not with those of the head. The caller
-// holds p.mu.
+// adoptBaseline gives a new shard the baseline from the newest report. It then starts from rules that were approved, not from the
+// rules at the head. The caller holds p.mu.
 func (p *Promotion) adoptBaseline() {
 	if n := len(p.shards.reports); n > 0 && p.state.Baseline.Commit == "" {
 		p.state.Baseline = p.shards.reports[n-1].Baseline
 	}
 }
 
-// discountStale makes the health of another shard's cluster unknown unless its report is current. A cluster that was busy keeps
-// its place. The caller holds p.mu.
-func (p *Promotion) discountStale(c Cluster, o *rules.Other) {
+// clearStaleHealth marks the health of another shard's cluster as unknown if that shard has no current report. A busy cluster
+// still counts against the concurrency limits. The caller holds p.mu.
+func (p *Promotion) clearStaleHealth(c Cluster, o *rules.Other) {
 	if c.Foreign && c.Digest != "" && !time.Now().Before(p.shards.expires[c.Name]) {
 		o.Healthy = time.Time{}
 		o.Trouble = "unknown: no current report from its shard"
 	}
 }
 
-// admitAmongShards is [Promotion.admit]. If a limit on clusters at once may apply, the cluster gets its place by a push of this
-// shard's report, which succeeds only on top of the reports that the verdict was based on.
-func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, digest, commit string, earlier ...judge) rules.Verdict {
+// admitAmongShards is [Promotion.admit] with concurrency limits that apply across shards. If a limit may apply, the cluster
+// claims its slot by pushing this shard's report. The push succeeds only if no report has changed since the verdict was made.
+func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, digest, commit string, earlier ...decideFunc) rules.Verdict {
 	p.mu.Lock()
 	before := p.state.Progress[q.Cluster]
 	r := p.book.Rules
 	p.mu.Unlock()
-	limited := r.AtOnce+r.QuorumAtOnce+r.Of(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j judge) bool { return j != nil })
-	hasPlace := before.Busy != "" && (q.Risk < diff.RiskQuorum || before.Risk >= diff.RiskQuorum)
-	if !limited || hasPlace || q.Risk == diff.RiskNothing || !p.isSharing() {
+	mayBeLimited := r.AtOnce+r.QuorumAtOnce+r.Of(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j decideFunc) bool { return j != nil })
+	hasSlot := before.Busy != "" && (q.Risk < diff.RiskQuorum || before.Risk >= diff.RiskQuorum)
+	needsSlot := mayBeLimited && !hasSlot && q.Risk != diff.RiskNothing
+	if !needsSlot || !p.isSharing() {
 		return p.admit(q, digest, commit, earlier...)
 	}
 	p.exchangeMu.Lock()
@@ -261,16 +283,16 @@ func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, dige
 		defer p.mu.Unlock()
 		if verdict.Answer == rules.Proceed {
 			p.setProgress(q.Cluster, before)
-			p.shards.wake = true
+			p.shards.needsRecheck = true
 		}
 	}
-	err := p.exchange(ctx, func() {
+	err := p.syncReports(ctx, func() {
 		undo()
 		verdict = p.admit(q, digest, commit, earlier...)
 	})
 	if err != nil {
 		undo()
-		return p.block(q.Cluster, askAgain(fmt.Errorf("push to %s: %w", ShardsRef, err))).Verdict
+		return p.block(q.Cluster, retryVerdict(fmt.Errorf("push to %s: %w", ShardsRef, err))).Verdict
 	}
 	return verdict
 }

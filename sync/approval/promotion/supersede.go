@@ -11,18 +11,18 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A branchCommit is a commit of the branch, with the pull request that brought it, if any.
+// A branchCommit is a commit of the branch, with the pull request that merged it, if any.
 type branchCommit struct {
 	gitrepo.Landing
 	merge
 }
 
-// isUnindexed reports that the commit is so new that the host may not know its pull request yet.
-func (b branchCommit) isUnindexed() bool { return !b.found && time.Since(b.When).Abs() < indexLimit }
+// isUnindexed reports whether the commit is so new that the Git host may not know its pull request yet.
+func (b branchCommit) isUnindexed() bool { return !b.found && time.Since(b.When).Abs() < maxIndexDelay }
 
-// dropReverted leaves out each run of commits that ends with the files that it began with. Commits are newest first, and the
-// result has at least one. The last commit of a run stays if it reverts a pull request: otherwise a direct push could undo
-// an approved rollback.
+// dropReverted removes each run of commits that together leave the files unchanged. Commits are newest first, and at least one is
+// always kept. The newest commit of a run is kept if it reverts a pull request. Otherwise a direct push could undo an approved
+// rollback.
 func dropReverted(commits []branchCommit, touches func(path string) bool) []branchCommit {
 	var kept []branchCommit
 	for rest := commits; len(rest) > 0; {
@@ -38,7 +38,7 @@ func dropReverted(commits []branchCommit, touches func(path string) bool) []bran
 	return kept
 }
 
-// countReverted is the largest number of newest commits that together change no file.
+// countReverted returns the largest n for which the newest n commits together leave the files accepted by touches unchanged.
 func countReverted(commits []branchCommit, touches func(path string) bool) (n int) {
 	newest := map[string]string{}
 	differs := map[string]bool{}
@@ -50,7 +50,8 @@ func countReverted(commits []branchCommit, touches func(path string) bool) (n in
 			if _, known := newest[path]; !known {
 				newest[path] = file.After
 			}
-			if differs[path] = true; newest[path] == file.Before {
+			differs[path] = true
+			if newest[path] == file.Before {
 				delete(differs, path)
 			}
 		}
@@ -61,32 +62,32 @@ func countReverted(commits []branchCommit, touches func(path string) bool) (n in
 	return n
 }
 
-// listApprovers returns who gave an approval of the cluster's present manifests that matches, may still write, and has not requested
-// changes on the pull request since.
-func (o *origins) listApprovers(ctx context.Context, c change, m merge, matches func(Approval) bool) ([]string, error) {
+// listApprovers returns the reviewers who have a stored approval of the cluster's current manifests that satisfies matches. It
+// leaves out the pull request's author, reviewers who have since requested changes, and reviewers who have lost write access.
+func (o *originResolver) listApprovers(ctx context.Context, c change, m merge, matches func(Approval) bool) ([]string, error) {
 	if o.cfg.Approvals == nil || !m.found {
 		return nil, nil
 	}
 	var names []string
 	for _, a := range o.cfg.Approvals(c.cluster.Name, c.cluster.Digest) {
-		is := func(name string) bool { return strings.EqualFold(name, a.By) }
-		if !matches(a) || is(a.Author) || slices.ContainsFunc(m.against, is) {
+		isApprover := func(name string) bool { return strings.EqualFold(name, a.By) }
+		if !matches(a) || isApprover(a.Author) || slices.ContainsFunc(m.objectors, isApprover) {
 			continue
 		}
-		may, err := o.mayWrite(ctx, a.By)
+		canWrite, err := o.hasWriteAccess(ctx, a.By)
 		if err != nil {
 			return nil, err
 		}
-		if may {
+		if canWrite {
 			names = append(names, a.By)
 		}
 	}
 	return names, nil
 }
 
-// supersede adds the reviewers of the newest pull request who were shown the plan of exactly the present manifests (ADR 43). That plan
-// had everything that is not applied, however it came to the branch.
-func (o *origins) supersede(ctx context.Context, out *origin, c change, commits []branchCommit) error {
+// addPlanApprovers adds the reviewers of the newest pull request who were shown the plan of exactly the current manifests (ADR
+// 43). That plan included every unapplied commit, however it reached the branch, so their approval covers the whole change.
+func (o *originResolver) addPlanApprovers(ctx context.Context, out *origin, c change, commits []branchCommit) error {
 	i := slices.IndexFunc(commits, func(b branchCommit) bool { return b.found })
 	if i < 0 {
 		return nil
@@ -96,8 +97,8 @@ func (o *origins) supersede(ctx context.Context, out *origin, c change, commits 
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	// Authors cannot approve their own changes this way either. Those whose changes were allowed already can: otherwise a small team
-	// would have no reviewer left.
+	// The authors of the unapplied commits cannot approve, unless the rules have already allowed their commits. Without that
+	// exception a small team would have no reviewer left.
 	authors := []string{pr.Author}
 	for _, b := range dropReverted(commits, c.touches) {
 		allowed, err := o.wasAllowed(c, b.Hash)
@@ -114,16 +115,16 @@ func (o *origins) supersede(ctx context.Context, out *origin, c change, commits 
 			out.author = pr.Author
 			out.pullRequest = pr.URL
 			out.err = nil
-			if out.uncounted.Code == condition.DirectPush { // what may be missing now is more approvals
-				out.uncounted = condition.Condition{}
+			if out.uncountedReason.Code == condition.DirectPush { // the direct push is covered now, although more approvals may be needed
+				out.uncountedReason = condition.Condition{}
 			}
 		}
 	}
 	return nil
 }
 
-// wasAllowed reports that the rules have let the cluster begin to apply a commit.
-func (o *origins) wasAllowed(c change, commit string) (bool, error) {
+// wasAllowed reports whether the rules have already allowed the cluster to start applying a commit.
+func (o *originResolver) wasAllowed(c change, commit string) (bool, error) {
 	if c.allowed == "" {
 		return false, nil
 	}
@@ -133,12 +134,12 @@ func (o *origins) wasAllowed(c change, commit string) (bool, error) {
 	return o.cfg.History.Holds(c.allowed, commit)
 }
 
-// LastApplied returns the last commit that a cluster applied completely, and a test for the paths of its files. The commit is empty if
-// it is unknown, or if the cluster has applied the manifests with the digest.
+// LastApplied returns the last commit that a cluster applied completely, and a function that matches the paths of the cluster's
+// files. The commit is empty if it is unknown, or if the cluster has already applied the manifests with the given digest.
 func (p *Promotion) LastApplied(cluster, digest string) (commit string, touches func(path string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := p.cluster(cluster)
+	c := p.findCluster(cluster)
 	applied := p.state.Progress[cluster]
 	if c.Digest == "" || applied.Digest == digest && applied.Busy == "" {
 		return "", nil

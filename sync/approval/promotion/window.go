@@ -7,8 +7,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// CheckWindow returns the zero condition if maintenance of the cluster whose manifest is at path may start. Otherwise its
-// Until is when to ask again. The baseline's windows and freezes count too, until it allows their change.
+// CheckWindow returns the zero condition if the windows and freezes allow maintenance of the cluster whose manifest is at path.
+// Otherwise the condition's Until is when to check again. The baseline's windows and freezes apply too, until the baseline allows
+// the change of rules.
 func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.Condition {
 	p.mu.Lock()
 	book := p.book
@@ -20,7 +21,7 @@ func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.C
 	}
 	verdict := book.Rules.DecideOnTime(path, now)
 	if verdict.Reason.Code == "" && b.Commit != head {
-		approved, _ := b.parse()
+		approved, _ := b.parseRules()
 		verdict = approved.DecideOnTime(cmp.Or(b.Paths[cluster], path), now)
 	}
 	return verdict.Reason.Lasting(time.Time{}, verdict.Until)

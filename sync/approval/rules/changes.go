@@ -12,54 +12,56 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// A Change says what other rules change for some clusters.
+// A Change describes how the rules differ between two versions, for a group of clusters.
 type Change struct {
-	// Clusters that it is about, sorted; empty for all.
+	// Clusters are the affected clusters, sorted. It is empty for a change to the global rules.
 	Clusters []string
 	// Says has one line for each rule that differs: "soak: 2 h → 30 min".
 	Says []string
 }
 
-// Changes says what the new rules change for each cluster; manifests has the path of each cluster's manifest by its
-// name. Clusters with the same changes are listed together, and those without any are left out.
+// Changes compares two versions of the rules for each cluster. manifests maps each cluster name to the path of its manifest.
+// Clusters with the same differences share one Change, and clusters without any are left out.
 func Changes(before, after Rules, manifests map[string]string) []Change {
-	var all []Change
-	if says := differences(before.whole(), after.whole()); len(says) > 0 {
-		all = append(all, Change{Says: says})
+	var changes []Change
+	if diffs := diffSummaries(before.summarizeGlobalRules(), after.summarizeGlobalRules()); len(diffs) > 0 {
+		changes = append(changes, Change{Says: diffs})
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
-		says := differences(before.Of(manifests[cluster]).lines(), after.Of(manifests[cluster]).lines())
-		if len(says) == 0 {
+		diffs := diffSummaries(before.Of(manifests[cluster]).summarizeRules(), after.Of(manifests[cluster]).summarizeRules())
+		if len(diffs) == 0 {
 			continue
 		}
-		at := slices.IndexFunc(all, func(c Change) bool { return slices.Equal(c.Says, says) })
-		if at < 0 {
-			at = len(all)
-			all = append(all, Change{Says: says})
+		i := slices.IndexFunc(changes, func(c Change) bool { return slices.Equal(c.Says, diffs) })
+		if i < 0 {
+			i = len(changes)
+			changes = append(changes, Change{Says: diffs})
 		}
-		all[at].Clusters = append(all[at].Clusters, cluster)
+		changes[i].Clusters = append(changes[i].Clusters, cluster)
 	}
-	return all
+	return changes
 }
 
-// line is a rule in words.
-type line struct{ rule, says string }
+// A ruleSummary is the name of a rule and its value as text.
+type ruleSummary struct{ name, value string }
 
-func differences(before, after []line) []string {
-	var all []string
-	for i, was := range before {
-		if is := after[i]; was != is {
-			all = append(all, fmt.Sprintf("%s: %s → %s", was.rule, was.says, is.says))
+// diffSummaries returns a line such as "soak: 2 h → 30 min" for each rule that differs. Both lists must have the same rules in
+// the same order.
+func diffSummaries(before, after []ruleSummary) []string {
+	var diffs []string
+	for i, old := range before {
+		if updated := after[i]; old != updated {
+			diffs = append(diffs, fmt.Sprintf("%s: %s → %s", old.name, old.value, updated.value))
 		}
 	}
-	return all
+	return diffs
 }
 
-// whole are the rules that are not about single environments.
-func (r Rules) whole() []line {
-	return []line{
-		{"clusters at once", bound(r.AtOnce)},
-		{"quorum-affecting changes at once", bound(r.QuorumAtOnce)},
+// summarizeGlobalRules describes the rules that apply across all environments.
+func (r Rules) summarizeGlobalRules() []ruleSummary {
+	return []ruleSummary{
+		{"clusters at once", formatLimit(r.AtOnce)},
+		{"quorum-affecting changes at once", formatLimit(r.QuorumAtOnce)},
 		{"who may override", cmp.Or(strings.Join(r.Overriders, ", "), "everyone who may push")},
 		{"state store of manifests without configBase", cmp.Or(r.StateStore, "none")},
 		{"clusters that may be adopted", cmp.Or(strings.Join(r.Adopt, ", "), "none")},
@@ -67,15 +69,15 @@ func (r Rules) whole() []line {
 	}
 }
 
-func bound(n int) string {
+func formatLimit(n int) string {
 	if n == 0 {
 		return "any number"
 	}
 	return fmt.Sprint(n)
 }
 
-// lines have the same rules in the same order for every environment.
-func (e Environment) lines() []line {
+// summarizeRules describes the environment's rules. The list has the same rules in the same order for every environment.
+func (e Environment) summarizeRules() []ruleSummary {
 	zone := ""
 	if len(e.Windows) > 0 {
 		zone = " " + e.Windows[0].Zone.String()
@@ -84,39 +86,40 @@ func (e Environment) lines() []line {
 	if e.Destroy > 0 {
 		destroy = fmt.Sprintf("%d %%", e.Destroy)
 	}
-	return []line{
+	return []ruleSummary{
 		{"environment", cmp.Or(e.Name, "none, every change proceeds at once")},
 		{"after", cmp.Or(strings.Join(e.After, ", "), "nothing")},
 		{"soak", printable.Duration(e.Soak)},
-		{"windows", cmp.Or(listed(e.Windows, Window.String, "; "), "always open") + zone},
+		{"windows", cmp.Or(joinFunc(e.Windows, Window.String, "; "), "always open") + zone},
 		{"overrun", cmp.Or(string(e.Overrun), string(StopAtSafePoint))},
-		{"freezes", cmp.Or(listed(e.Freezes, Freeze.String, "; "), "none")},
-		{"approvals", cmp.Or(listed(e.Approvals, Approval.String, "; "), "none")},
+		{"freezes", cmp.Or(joinFunc(e.Freezes, Freeze.String, "; "), "none")},
+		{"approvals", cmp.Or(joinFunc(e.Approvals, Approval.String, "; "), "none")},
 		{"health checks", e.Health.String()},
 		{"destroy at most", destroy},
-		{"clusters of the environment at once", bound(e.AtOnce)},
+		{"clusters of the environment at once", formatLimit(e.AtOnce)},
 	}
 }
 
-func listed[T any](all []T, one func(T) string, separator string) string {
+// joinFunc formats each item and joins the results with separator.
+func joinFunc[T any](items []T, format func(T) string, separator string) string {
 	var texts []string
-	for _, a := range all {
-		texts = append(texts, one(a))
+	for _, item := range items {
+		texts = append(texts, format(item))
 	}
 	return strings.Join(texts, separator)
 }
 
 func (w Window) String() string {
-	days := listed(w.Days, func(d time.Weekday) string { return d.String()[:3] }, " ")
+	days := joinFunc(w.Days, func(d time.Weekday) string { return d.String()[:3] }, " ")
 	return fmt.Sprintf("%s %02d:%02d-%02d:%02d", days, w.From/60, w.From%60, w.To/60, w.To%60)
 }
 
 func (f Freeze) String() string {
-	const day = "Mon 2 Jan 2006 15:04 MST" // a freeze may be long before or long after
-	return fmt.Sprintf("%s to %s%s", f.From.Format(day), f.To.Format(day), because(f.Reason))
+	const layout = "Mon 2 Jan 2006 15:04 MST" // includes the year, because a freeze can be far in the past or future
+	return fmt.Sprintf("%s to %s%s", f.From.Format(layout), f.To.Format(layout), reasonSuffix(f.Reason))
 }
 
 func (a Approval) String() string {
-	risks := listed(a.Risks, diff.Risk.String, ", ")
+	risks := joinFunc(a.Risks, diff.Risk.String, ", ")
 	return fmt.Sprintf("%d from %s for %s", a.Count, cmp.Or(strings.Join(a.From, ", "), "everyone who may write"), risks)
 }

@@ -98,10 +98,10 @@ atOnce: 4
 
 // Paths and names are no rules of a cluster: it is told by them which rules are.
 func TestEveryRuleHasItsLine(t *testing.T) {
-	if n, lines := reflect.TypeFor[Environment]().NumField(), len(Environment{}.lines()); n != lines+1 {
+	if n, lines := reflect.TypeFor[Environment]().NumField(), len(Environment{}.summarizeRules()); n != lines+1 {
 		t.Errorf("an environment has %d fields, and %d lines tell of all but its paths", n, lines)
 	}
-	if n, lines := reflect.TypeFor[Rules]().NumField(), len(Rules{}.whole()); n != lines+1 {
+	if n, lines := reflect.TypeFor[Rules]().NumField(), len(Rules{}.summarizeGlobalRules()); n != lines+1 {
 		t.Errorf("rules have %d fields, and %d lines tell of all but the environments", n, lines)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// HealthChecks are what an environment asks of its clusters during a rollout and a soak, beyond nodes and system pods.
+// HealthChecks are an environment's extra health requirements during a rollout and a soak. Nodes and system pods are always
+// checked.
 type HealthChecks struct {
 	// Bake is how long everything must stay healthy after the first node has been replaced.
 	Bake   time.Duration
@@ -22,33 +23,37 @@ type HealthChecks struct {
 // A Check is a CloudWatch alarm or a Prometheus query.
 type Check struct {
 	Name string
-	// Alarm is the name of one in the cluster's account and region.
+	// Alarm is the name of a CloudWatch alarm in the cluster's account and region.
 	Alarm string
 	// Prometheus is the base URL of a server. The check fails if Query returns a value above Max.
 	Prometheus, Query string
 	Max               float64
-	// Commit is set if the head of the branch no longer has this definition, and is a commit that does.
+	// Commit is empty for a check defined at the head of the branch. Otherwise it is an earlier commit that defines the check.
 	Commit string
 }
 
-// WithEarlier adds the checks of an earlier commit that have been removed or changed since, and takes the longer bake time.
-// Two checks of the result can have the same name; the newer one is first.
+// WithEarlier returns h plus the checks of an earlier commit that have since been removed or changed, with the longer of the two
+// bake times. The result can have two checks with the same name; the newer one comes first.
 func (h HealthChecks) WithEarlier(earlier HealthChecks, commit string) HealthChecks {
 	h.Bake = max(h.Bake, earlier.Bake)
 	h.Checks = slices.Clone(h.Checks)
 	for _, c := range earlier.Checks {
 		c.Commit = commit
-		if !slices.ContainsFunc(h.Checks, func(other Check) bool { other.Commit = commit; return other == c }) {
+		sameDefinition := func(other Check) bool {
+			other.Commit = commit
+			return other == c
+		}
+		if !slices.ContainsFunc(h.Checks, sameDefinition) {
 			h.Checks = append(h.Checks, c)
 		}
 	}
 	return h
 }
 
-// clusterVariable stands for the name of the cluster.
+// clusterVariable is the placeholder for the cluster name in a check.
 const clusterVariable = "${cluster}"
 
-// For fills in the name of a cluster.
+// For returns the check with ${cluster} replaced by the cluster name.
 func (c Check) For(cluster string) Check {
 	for _, field := range []*string{&c.Alarm, &c.Prometheus, &c.Query} {
 		*field = strings.ReplaceAll(*field, clusterVariable, cluster)
@@ -58,7 +63,7 @@ func (c Check) For(cluster string) Check {
 
 var checkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 
-func (r *reader) healthChecks(at string, e environmentDocument) (h HealthChecks) {
+func (r *reader) parseHealthChecks(at string, e environmentDocument) (h HealthChecks) {
 	if e.Bake != "" {
 		var err error
 		if h.Bake, err = time.ParseDuration(e.Bake); err != nil || h.Bake < 0 {
@@ -70,30 +75,45 @@ func (r *reader) healthChecks(at string, e environmentDocument) (h HealthChecks)
 		if !checkName.MatchString(doc.Name) || slices.ContainsFunc(h.Checks, func(other Check) bool { return other.Name == doc.Name }) {
 			r.Errorf(path+".name", "%q is not a unique name of letters, digits and dashes; write one such as error-rate", doc.Name)
 		}
-		h.Checks = append(h.Checks, r.healthCheck(path, doc))
+		h.Checks = append(h.Checks, r.parseHealthCheck(path, doc))
 	}
 	return h
 }
 
-func (r *reader) healthCheck(at string, doc checkDocument) Check {
+func (r *reader) parseHealthCheck(at string, doc checkDocument) Check {
 	c := Check{Name: doc.Name, Alarm: doc.Alarm, Prometheus: doc.Prometheus, Query: doc.Query}
+	hasAlarm := doc.Alarm != ""
+	hasAnyQueryField := doc.Prometheus != "" || doc.Query != "" || doc.Max != nil
+	hasAllQueryFields := doc.Prometheus != "" && doc.Query != "" && doc.Max != nil
 	switch {
-	case doc.Alarm != "" && doc.Prometheus == "" && doc.Query == "" && doc.Max == nil:
+	case hasAlarm && !hasAnyQueryField:
 		return c
-	case doc.Alarm != "" || doc.Prometheus == "" || doc.Query == "" || doc.Max == nil:
+	case hasAlarm || !hasAllQueryFields:
 		r.Errorf(at, "write either alarm, or all of prometheus, query and max")
 		return c
 	}
 	c.Max = *doc.Max
-	// The value is not quoted: it may have a password in it.
-	if u, err := url.Parse(c.For("cluster").Prometheus); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" {
+	// The message does not quote the URL, which may contain a password.
+	if !isBaseURL(c.For("cluster").Prometheus) {
 		r.Errorf(at+".prometheus", "write the server's base URL without credentials, such as http://prometheus.monitoring:9090")
 	}
 	return c
 }
 
+// isBaseURL reports whether address is an HTTP or HTTPS URL with a host, and without credentials or a query.
+func isBaseURL(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	if u.Scheme != "http" && u.Scheme != "https" {
+		return false
+	}
+	return u.Host != "" && u.User == nil && u.RawQuery == ""
+}
+
 func (h HealthChecks) String() string {
-	return cmp.Or(listed(h.Checks, Check.String, "; "), "none") + ", bake " + printable.Duration(h.Bake)
+	return cmp.Or(joinFunc(h.Checks, Check.String, "; "), "none") + ", bake " + printable.Duration(h.Bake)
 }
 
 func (c Check) String() string {

@@ -10,72 +10,73 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-// A Question is whether one change of one cluster may be carried out now.
+// A Question is the input of [Rules.Decide]: the facts about one change to one cluster.
 type Question struct {
 	Now     time.Time
 	Cluster string
-	// Path of its manifest.
+	// Path is the path of the cluster's manifest.
 	Path string
-	// Risk is that of the riskiest part of the change, and Risks are those of all parts: each needs its approvals.
+	// Risk is the highest risk in the change. Risks lists the risks of all its parts, and each needs its own approvals.
 	Risk  diff.Risk
 	Risks []diff.Risk
-	// Begun says that part of the change has been carried out.
+	// Begun is true if part of the change has already been applied.
 	Begun bool
-	// Place is the risk of what is in progress on the cluster already: this change, or one that it takes the place of.
+	// Place is the risk of the change that is already in progress on the cluster: this change, or one that it supersedes. A
+	// cluster with a change in progress already has a slot under the concurrency limits.
 	Place diff.Risk
-	// Author of the change, and those who approved of just this commit.
+	// Author wrote the change. Approvals are the reviewers who approved exactly this commit.
 	Author    string
 	Approvals []Person
-	// Owners are whom CODEOWNERS names for what the change touches.
+	// Owners are the users and teams that CODEOWNERS names for the changed files.
 	Owners []string
-	// Unknown says why there may be approvals that are not known; zero if all are.
+	// Unknown explains why Approvals may be incomplete. It is zero if Approvals is complete.
 	Unknown condition.Condition
-	// Override is the trailer's reason, and who wrote it; empty if there is none.
+	// Override is the reason in the [OverrideTrailer], or empty without one. OverriddenBy is the user who wrote it.
 	Override, OverriddenBy string
-	// Vouched says that the Git host, and not only the commit itself, says who wrote it: an author can write any name
-	// into a commit.
+	// Vouched is true if the Git host confirms OverriddenBy. The commit alone proves nothing, because it can carry any author
+	// name.
 	Vouched bool
 	// Others are the other clusters of the repository.
 	Others []Other
-	// Destroys is how many of Resources the change takes away.
+	// Destroys is how many resources the change removes, and Resources is how many the cluster has.
 	Destroys, Resources int
-	// Ends says that the change is the end of the cluster, by annotation.
+	// Ends is true if the change deletes the whole cluster by annotation.
 	Ends bool
 }
 
-// A Person and the teams that they are in.
+// A Person is a reviewer and the teams that they belong to.
 type Person struct {
 	Name  string
 	Teams []string
 }
 
-// Other is another cluster.
+// Other describes another cluster of the repository, for the rules on order and concurrency.
 type Other struct {
 	Cluster string
 	Path    string
-	// Busy says that a change of it is being carried out, and Risk what it can do.
+	// Busy is true while a change is being applied to the cluster. Risk is the risk of that change.
 	Busy bool
 	Risk diff.Risk
-	// Halted says that its change is neither in progress nor done: it failed, or it needs action.
+	// Halted is true if the cluster's change is stuck: it has failed, or it needs action from a user.
 	Halted bool
-	// Current says that it is as the commit in question wants it.
+	// Current is true if the cluster has applied its manifests as of the commit being decided.
 	Current bool
-	// Healthy is since when it has been as wanted and worked; zero if it does not.
+	// Healthy is the time since which the cluster has been current and healthy. It is zero otherwise.
 	Healthy time.Time
-	// Trouble says why it is not healthy.
+	// Trouble explains why the cluster is not healthy.
 	Trouble string
 }
 
-// Answer is what a Verdict says. The zero value is the strictest.
+// Answer is the outcome of a [Verdict]. The zero value is the strictest.
 type Answer int
 
-// The answers, the strictest first.
+// The answers, from the strictest to the most permissive.
 const (
-	// Refuse needs action: time does not change it.
+	// Refuse blocks the change until a user acts. Waiting does not help.
 	Refuse Answer = iota
-	// Wait is until a time, or until others are done.
+	// Wait blocks the change until a certain time, or until other clusters are done.
 	Wait
-	// Proceed is now.
+	// Proceed allows the change now.
 	Proceed
 )
 
@@ -84,9 +85,9 @@ func (a Answer) String() string { return [...]string{"refuse", "wait", "proceed"
 // A Verdict answers a Question.
 type Verdict struct {
 	Answer Answer
-	// Reason is there for all but a plain Proceed.
+	// Reason explains the answer. It is zero for Proceed, unless the rules were overridden.
 	Reason condition.Condition
-	// Until is when it is worth asking again; zero if that is unknown.
+	// Until is when to decide again. It is zero if that time is unknown.
 	Until time.Time
 }
 
@@ -97,59 +98,64 @@ func (r Rules) NeedsApproval(path string, risks ...diff.Risk) bool {
 
 func (a Approval) appliesTo(risk diff.Risk) bool { return slices.Contains(a.Risks, risk) }
 
-// Named are the users and teams whose approval counts for a change with one of the risks: those that the rules name,
-// and the owners where the rules ask for owners. Where any reviewer may approve there are none.
+// Named returns the users and teams whose approval counts for a change with one of the risks, sorted. It includes owners if a
+// rule asks for [CodeOwners]. A rule that accepts any reviewer adds no names.
 func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string {
 	var names []string
 	for _, a := range r.Of(path).Approvals {
 		if slices.ContainsFunc(risks, a.appliesTo) {
-			names = append(names, a.approvers(owners)...)
+			names = append(names, a.resolveApprovers(owners)...)
 		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// AskOwners reports whether some changes of the manifest need an approval of those whom CODEOWNERS names.
+// AskOwners reports whether any approval rule for the manifest at path asks for [CodeOwners].
 func (r Rules) AskOwners(path string) bool {
 	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.Contains(a.From, CodeOwners) })
 }
 
-// Alike reports whether these rules treat a manifest at one path as other rules treat it at another.
-func (r Rules) Alike(path string, other Rules, at string) bool {
-	return len(differences(r.whole(), other.whole()))+len(differences(r.Of(path).lines(), other.Of(at).lines())) == 0
+// Alike reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
+func (r Rules) Alike(path string, other Rules, otherPath string) bool {
+	global := diffSummaries(r.summarizeGlobalRules(), other.summarizeGlobalRules())
+	environment := diffSummaries(r.Of(path).summarizeRules(), other.Of(otherPath).summarizeRules())
+	return len(global) == 0 && len(environment) == 0
 }
 
-// Ahead are the clusters, given with the paths of their manifests, that must have a change before the manifest at path.
+// Ahead returns the sorted names of the clusters that must get a change before the manifest at path does. clusters maps each
+// cluster name to the path of its manifest.
 func (r Rules) Ahead(path string, clusters map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(clusters)), func(name string) bool {
 		return !slices.Contains(r.Of(path).After, r.Of(clusters[name]).Name)
 	})
 }
 
-// DecideOnPlan asks only the rules that [Rules.DecideOnChange] cannot, since they go by a plan and by the other clusters.
+// DecideOnPlan checks only the rules that depend on a plan or on other clusters: the destroy limit, the concurrency limits, the
+// order of environments and the health of peers. [Rules.DecideOnChange] cannot check those. It returns the strictest verdict.
 func (r Rules) DecideOnPlan(q Question) Verdict {
-	h := r.hear(q)
-	all := []Verdict{h.destruction(), h.others()}
-	if !h.overridden {
-		all = append(all, h.order(), h.neighbours())
+	e := r.newEvaluation(q)
+	verdicts := []Verdict{e.checkDestroyLimit(), e.checkConcurrency()}
+	if !e.overridden {
+		verdicts = append(verdicts, e.checkEnvironmentOrder(), e.checkPeerHealth())
 	}
-	return slices.MinFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
+	return slices.MinFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }
 
-// DecideOrder asks only whether the earlier environments are ready.
-func (r Rules) DecideOrder(q Question) Verdict { return r.hear(q).order() }
+// DecideOrder checks only whether the earlier environments have the change and have been healthy with it for the soak time.
+func (r Rules) DecideOrder(q Question) Verdict { return r.newEvaluation(q).checkEnvironmentOrder() }
 
-// DecideOnTime asks only the freezes and windows of the manifest at path.
+// DecideOnTime checks only the freezes and windows of the manifest at path.
 func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
-	h := r.hear(Question{Now: now, Path: path})
-	if frozen := h.freeze(); frozen.Answer != Proceed {
+	e := r.newEvaluation(Question{Now: now, Path: path})
+	if frozen := e.checkFreezes(); frozen.Answer != Proceed {
 		return frozen
 	}
-	return h.window()
+	return e.checkWindows()
 }
 
-// DecideOnChange decides whether these rules may be changed for a cluster now: if whatever they rule might be done.
+// DecideOnChange decides whether the rules themselves may be changed for a cluster now. That is allowed only if they would allow
+// a change of every risk class.
 func (r Rules) DecideOnChange(q Question) Verdict {
 	for _, q.Risk = range diff.Risks() {
 		if v := r.Decide(q); v.Answer != Proceed {
@@ -159,21 +165,22 @@ func (r Rules) DecideOnChange(q Question) Verdict {
 	return Verdict{Answer: Proceed}
 }
 
-// Decide asks every objection, in order; the first that holds decides. A plan that changes nothing is always allowed.
+// Decide runs the gates in order and returns the verdict of the first one that blocks the change. A plan that changes nothing is
+// always allowed.
 func (r Rules) Decide(q Question) Verdict {
 	if q.Risk == diff.RiskNothing {
 		return Verdict{Answer: Proceed}
 	}
-	c := r.hear(q)
-	for _, o := range objections {
-		if c.overridden && o.yields {
+	e := r.newEvaluation(q)
+	for _, g := range gates {
+		if e.overridden && g.overridable {
 			continue
 		}
-		if v := o.judge(c); v.Answer != Proceed {
+		if v := g.check(e); v.Answer != Proceed {
 			return v
 		}
 	}
-	if c.overridden {
+	if e.overridden {
 		return Verdict{Answer: Proceed, Reason: condition.Of(condition.RulesOverridden, "who", q.OverriddenBy, "why", q.Override)}
 	}
 	return Verdict{Answer: Proceed}

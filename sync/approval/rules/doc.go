@@ -1,9 +1,8 @@
-// Package rules answers one question: do the approval rules let this change happen now?
+// Package rules parses a repository's approval rules and decides whether they allow a change now.
 //
-// Start with [Rules.Decide], a pure function from a [Question] to a [Verdict]. It asks the objections of the table in
-// objections.go, in their order. The rules are in quorate.yaml at the root of the repository; [Read] decodes it, and
-// names every problem at once.
+// Start with [Rules.Decide], a pure function from a [Question] to a [Verdict]. It runs the gates in gates.go in order. The rules
+// are in quorate.yaml at the root of the repository. [Read] decodes that file and reports all of its problems at once.
 //
-// These rules say nothing about quorum. Whether an instance may go is decided by apply/controlplane/quorum, and no rule
-// can overrule that.
+// These rules do not protect etcd quorum. Package apply/controlplane/quorum decides whether an instance may be taken out of
+// service, and no rule can override it.
 package rules

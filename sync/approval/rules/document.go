@@ -1,6 +1,7 @@
 package rules
 
-// document is quorate.yaml as it is written. The table of keys in docs/how-to/require-approvals.md is written from the doc tags.
+// document is the YAML form of quorate.yaml. The table of keys in docs/how-to/require-approvals.md is generated from the doc
+// tags.
 type document struct {
 	APIVersion   string                `yaml:"apiVersion" doc:"quorate.dev/v1"`
 	Kind         string                `yaml:"kind" doc:"Rules"`

@@ -11,9 +11,10 @@ import (
 	"github.com/hmarr/codeowners"
 )
 
-// Owners are whom a CODEOWNERS file names for each of the paths, which are manifests of the cluster in the folder, sorted: the
-// owner of one file does not speak for another. The last line that matches a path counts for it, as on the Git hosts; a line
-// without owners takes them away.
+// Owners returns, sorted, the owners that the CODEOWNERS file names for every one of paths. The paths are manifests of the
+// cluster in folder. An owner of only some paths is left out, because owning one file gives no authority over another.
+//
+// As on the Git hosts, the last line that matches a path wins, and a line without owners leaves the path unowned.
 func Owners(file []byte, folder string, paths []string) ([]string, error) {
 	lines, err := linesForManifests(file, folder)
 	if err != nil {
@@ -37,34 +38,35 @@ func Owners(file []byte, folder string, paths []string) ([]string, error) {
 	return slices.Compact(owners), nil
 }
 
-// OwnerLines are the lines of a CODEOWNERS file that could match a manifest in the folder, whatever its name. If they stay the
-// same, so do the owners. A file that cannot be read has none.
+// OwnerLines returns the lines of a CODEOWNERS file that could match any manifest in folder, whatever its name. If these lines do
+// not change, the owners do not change. It returns nil for a file that cannot be parsed.
 func OwnerLines(file []byte, folder string) []string {
 	lines, _ := linesForManifests(file, folder)
 	folder = strings.TrimPrefix(folder+"/", "./")
 	var found []string
 	for _, l := range lines {
 		pattern := l.RawPattern()
-		fixed := ""
-		if strings.Contains(strings.TrimSuffix(pattern, "/"), "/") { // any other matches at every depth
-			fixed = strings.TrimPrefix(pattern[:strings.IndexAny(pattern+"*", `*?\`)], "/")
+		literalPrefix := ""
+		if strings.Contains(strings.TrimSuffix(pattern, "/"), "/") { // a pattern without an inner slash matches at any depth
+			literalPrefix = strings.TrimPrefix(pattern[:strings.IndexAny(pattern+"*", `*?\`)], "/")
 		}
-		if strings.HasPrefix(folder, fixed) || strings.HasPrefix(fixed, folder) {
+		if strings.HasPrefix(folder, literalPrefix) || strings.HasPrefix(literalPrefix, folder) {
 			found = append(found, fmt.Sprint(pattern, l.Owners))
 		}
 	}
 	return found
 }
 
-var byExtension = regexp.MustCompile(`(?i)(?:^|/)\*\.(?:(ya?ml)|\w+)$`)
+// extensionPattern matches CODEOWNERS patterns that end in *.EXTENSION. Group 1 is set if the extension is YAML's.
+var extensionPattern = regexp.MustCompile(`(?i)(?:^|/)\*\.(?:(ya?ml)|\w+)$`)
 
-// linesForManifests leaves out lines such as *.go, unless they match the folder itself. They would reach a manifest only in a
-// subfolder that an author has named so.
+// linesForManifests parses a CODEOWNERS file and drops the lines for other file types, such as *.go, unless they match folder
+// itself. Such a line could match a manifest only if an author gave a subfolder a name with that extension.
 func linesForManifests(file []byte, folder string) (codeowners.Ruleset, error) {
 	lines, err := codeowners.ParseFile(bytes.NewReader(file))
 	return slices.DeleteFunc(lines, func(l codeowners.Rule) bool {
-		m := byExtension.FindStringSubmatch(l.RawPattern())
-		matches, _ := l.Match(folder)
-		return m != nil && m[1] == "" && !matches
+		m := extensionPattern.FindStringSubmatch(l.RawPattern())
+		matchesFolder, _ := l.Match(folder)
+		return m != nil && m[1] == "" && !matchesFolder
 	}), err
 }

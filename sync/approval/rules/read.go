@@ -16,14 +16,14 @@ import (
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
-// Read decodes the rules. With any problem they are the zero value and must not be gone
-// by: a rule that is misspelt would be a rule that is missing.
+// Read decodes and validates quorate.yaml. If there is any problem, it returns the zero Rules, which the caller must not use: a
+// misspelled rule would silently be a missing rule.
 func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
 	r.Source, r.Problems = kopsspec.Strict(File, data, "", &doc)
 	if len(r.Problems) == 0 {
-		r.check(doc)
+		r.parseDocument(doc)
 	}
 	if len(r.Problems) > 0 {
 		return Rules{}, r.Problems
@@ -31,26 +31,30 @@ func Read(data []byte) (Rules, []desired.Problem) {
 	return r.rules, nil
 }
 
+// A reader converts a document to Rules and collects the problems. In its methods, the parameter at is the YAML path that a
+// problem is reported for.
 type reader struct {
 	kopsspec.Report
 	rules Rules
 }
 
-func (r *reader) check(doc document) {
+func (r *reader) parseDocument(doc document) {
 	r.Expect("Rules", doc.APIVersion, doc.Kind)
-	r.rules.AtOnce, r.rules.QuorumAtOnce = r.bound("atOnce", doc.AtOnce), r.bound("quorumAtOnce", doc.QuorumAtOnce)
+	r.rules.AtOnce = r.parseLimit("atOnce", doc.AtOnce)
+	r.rules.QuorumAtOnce = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Overriders = doc.Override.By
 	r.rules.Adopt = doc.Adopt
-	if r.rules.StateStore = doc.StateStore; doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
+	r.rules.StateStore = doc.StateStore
+	if doc.StateStore != "" && !strings.HasPrefix(doc.StateStore, "s3://") {
 		r.Errorf("stateStore", "%q is not a state store; write s3://BUCKET", doc.StateStore)
 	}
-	r.rules.Upgrades = r.upgradeSchedule(doc)
+	r.rules.Upgrades = r.parseUpgradeSchedule(doc)
 	for i, e := range doc.Environments {
-		r.rules.Environments = append(r.rules.Environments, r.environment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
+		r.rules.Environments = append(r.rules.Environments, r.parseEnvironment(fmt.Sprintf("environments[%d]", i), e, r.rules.Environments))
 	}
 }
 
-func (r *reader) upgradeSchedule(doc document) Schedule {
+func (r *reader) parseUpgradeSchedule(doc document) Schedule {
 	const at = "upgrades.schedule"
 	text := doc.Upgrades.Schedule
 	if text == "" {
@@ -69,14 +73,14 @@ func (r *reader) upgradeSchedule(doc document) Schedule {
 	return Schedule{doc.Upgrades.Schedule, schedule}
 }
 
-func (r *reader) bound(path string, n int) int {
+func (r *reader) parseLimit(at string, n int) int {
 	if n < 0 {
-		r.Errorf(path, "%d is no number of clusters; write 1 or more, or leave it out for no bound", n)
+		r.Errorf(at, "%d is no number of clusters; write 1 or more, or leave it out for no bound", n)
 	}
 	return n
 }
 
-func (r *reader) environment(at string, e environmentDocument, earlier []Environment) Environment {
+func (r *reader) parseEnvironment(at string, e environmentDocument, earlier []Environment) Environment {
 	if e.Name == "" || slices.ContainsFunc(earlier, func(other Environment) bool { return other.Name == e.Name }) {
 		r.Errorf(at+".name", "%q is no name of its own; give every environment one", e.Name)
 	}
@@ -93,25 +97,33 @@ func (r *reader) environment(at string, e environmentDocument, earlier []Environ
 			r.Errorf(fmt.Sprintf("%s.after[%d]", at, i), "no environment above is named %q; an environment comes after ones that stand before it", name)
 		}
 	}
-	zone := r.zone(at+".timeZone", e)
-	out := Environment{Name: e.Name, Paths: e.Paths, After: e.After, Soak: r.soak(at+".soak", e), Overrun: r.overrun(at+".overrun", e.Overrun), AtOnce: r.bound(at+".atOnce", e.AtOnce), Destroy: r.percent(at+".destroy", e.Destroy)}
-	out.Health = r.healthChecks(at, e)
+	zone := r.parseTimeZone(at+".timeZone", e)
+	out := Environment{
+		Name:    e.Name,
+		Paths:   e.Paths,
+		After:   e.After,
+		Soak:    r.parseSoak(at+".soak", e),
+		Overrun: r.parseOverrun(at+".overrun", e.Overrun),
+		AtOnce:  r.parseLimit(at+".atOnce", e.AtOnce),
+		Destroy: r.parsePercent(at+".destroy", e.Destroy),
+	}
+	out.Health = r.parseHealthChecks(at, e)
 	for i, w := range e.Windows {
-		out.Windows = append(out.Windows, r.window(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
+		out.Windows = append(out.Windows, r.parseWindow(fmt.Sprintf("%s.windows[%d]", at, i), w, zone))
 	}
 	for i, f := range e.Freezes {
-		out.Freezes = append(out.Freezes, r.freeze(fmt.Sprintf("%s.freezes[%d]", at, i), f, zone))
+		out.Freezes = append(out.Freezes, r.parseFreeze(fmt.Sprintf("%s.freezes[%d]", at, i), f, zone))
 	}
 	for i, a := range e.Approvals {
-		out.Approvals = append(out.Approvals, r.approval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
+		out.Approvals = append(out.Approvals, r.parseApproval(fmt.Sprintf("%s.approvals[%d]", at, i), a))
 	}
-	coverSecurity(out.Approvals)
+	applyToSecurityRisk(out.Approvals)
 	return out
 }
 
-// coverSecurity gives security changes the approvals of destructive ones, unless an entry names security itself. Rules that
-// guard against losing a cluster must not let it be given away because they lack a word.
-func coverSecurity(approvals []Approval) {
+// applyToSecurityRisk makes the approval rules for destructive changes also apply to security changes, unless some rule names the
+// security risk itself. Otherwise rules that protect a cluster from deletion would let an author grant access to it unreviewed.
+func applyToSecurityRisk(approvals []Approval) {
 	if slices.ContainsFunc(approvals, func(a Approval) bool { return a.appliesTo(diff.RiskSecurity) }) {
 		return
 	}
@@ -122,8 +134,9 @@ func coverSecurity(approvals []Approval) {
 	}
 }
 
-// zone must be said wherever a clock is read: a window at 9 means nothing without.
-func (r *reader) zone(at string, e environmentDocument) *time.Location {
+// parseTimeZone returns the environment's time zone. It is required if there are windows or freezes, whose times are ambiguous
+// without it.
+func (r *reader) parseTimeZone(at string, e environmentDocument) *time.Location {
 	if e.TimeZone == "" && len(e.Windows)+len(e.Freezes) == 0 {
 		return time.UTC
 	}
@@ -135,7 +148,7 @@ func (r *reader) zone(at string, e environmentDocument) *time.Location {
 	return zone
 }
 
-func (r *reader) soak(at string, e environmentDocument) time.Duration {
+func (r *reader) parseSoak(at string, e environmentDocument) time.Duration {
 	if e.Soak == "" {
 		return 0
 	}
@@ -149,7 +162,7 @@ func (r *reader) soak(at string, e environmentDocument) time.Duration {
 	return d
 }
 
-func (r *reader) overrun(at, value string) Overrun {
+func (r *reader) parseOverrun(at, value string) Overrun {
 	o := Overrun(cmp.Or(value, string(StopAtSafePoint)))
 	if o != StopAtSafePoint && o != Finish {
 		r.Errorf(at, "%q is neither stop nor finish", value)
@@ -157,25 +170,27 @@ func (r *reader) overrun(at, value string) Overrun {
 	return o
 }
 
-func (r *reader) percent(at, value string) int {
+func (r *reader) parsePercent(at, value string) int {
 	if value == "" {
 		return 0
 	}
-	n, err := strconv.Atoi(strings.TrimSuffix(value, "%"))
-	if err != nil || n < 1 || n > 100 || !strings.HasSuffix(value, "%") {
+	digits, hasPercentSign := strings.CutSuffix(value, "%")
+	n, err := strconv.Atoi(digits)
+	inRange := 1 <= n && n <= 100
+	if err != nil || !inRange || !hasPercentSign {
 		r.Errorf(at, "%q is no share; write one from 1%% to 100%%", value)
 	}
 	return n
 }
 
-func (r *reader) window(at string, w windowDocument, zone *time.Location) Window {
-	return Window{Days: r.days(at+".days", w.Days), From: r.minutes(at+".from", w.From), To: r.minutes(at+".to", w.To), Zone: zone}
+func (r *reader) parseWindow(at string, w windowDocument, zone *time.Location) Window {
+	return Window{Days: r.parseWeekdays(at+".days", w.Days), From: r.parseTimeOfDay(at+".from", w.From), To: r.parseTimeOfDay(at+".to", w.To), Zone: zone}
 }
 
 var weekdays = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
-// days reads Mon-Thu, Sat; nothing is every day.
-func (r *reader) days(at, value string) []time.Weekday {
+// parseWeekdays parses a list of days and ranges, such as "Mon-Thu, Sat". An empty value means every day.
+func (r *reader) parseWeekdays(at, value string) []time.Weekday {
 	value = cmp.Or(value, "Sun-Sat")
 	var days []time.Weekday
 	for part := range strings.SplitSeq(value, ",") {
@@ -200,7 +215,8 @@ func (r *reader) days(at, value string) []time.Weekday {
 	return slices.Compact(days)
 }
 
-func (r *reader) minutes(at, value string) int {
+// parseTimeOfDay parses a time such as "09:00" and returns the minutes since midnight.
+func (r *reader) parseTimeOfDay(at, value string) int {
 	t, err := time.Parse("15:04", value)
 	if err != nil {
 		r.Errorf(at, "%q is no time of day; write one such as \"09:00\"", value)
@@ -208,18 +224,19 @@ func (r *reader) minutes(at, value string) int {
 	return t.Hour()*60 + t.Minute()
 }
 
-// freeze takes days whole, the last one too.
-func (r *reader) freeze(at string, f freezeDocument, zone *time.Location) Freeze {
-	out := Freeze{From: r.moment(at+".from", f.From, zone, 0), To: r.moment(at+".to", f.To, zone, 1), Reason: f.Reason}
+// parseFreeze parses a freeze. A date without a time includes that whole day, also as the end of the freeze.
+func (r *reader) parseFreeze(at string, f freezeDocument, zone *time.Location) Freeze {
+	out := Freeze{From: r.parseDateTime(at+".from", f.From, zone, 0), To: r.parseDateTime(at+".to", f.To, zone, 1), Reason: f.Reason}
 	if !out.From.IsZero() && !out.To.IsZero() && !out.From.Before(out.To) {
 		r.Errorf(at+".to", "it ends before it begins")
 	}
 	return out
 }
 
-func (r *reader) moment(at, value string, zone *time.Location, day int) time.Time {
+// parseDateTime parses "2006-01-02 15:04" or "2006-01-02". A date without a time yields midnight, addDays days later.
+func (r *reader) parseDateTime(at, value string, zone *time.Location, addDays int) time.Time {
 	if t, err := time.ParseInLocation("2006-01-02", value, zone); err == nil {
-		return t.AddDate(0, 0, day)
+		return t.AddDate(0, 0, addDays)
 	}
 	t, err := time.ParseInLocation("2006-01-02 15:04", value, zone)
 	if err != nil {
@@ -228,7 +245,7 @@ func (r *reader) moment(at, value string, zone *time.Location, day int) time.Tim
 	return t
 }
 
-func (r *reader) approval(at string, a approvalDocument) Approval {
+func (r *reader) parseApproval(at string, a approvalDocument) Approval {
 	out := Approval{Count: a.Count, From: a.From}
 	if a.Count < 1 {
 		r.Errorf(at+".count", "%d approvals are no rule; write 1 or more", a.Count)

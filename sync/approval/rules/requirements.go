@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Requirements says in sentences what a change with these risks needs before it starts on the manifest at path: approvals,
-// earlier environments, a window, and the end of a freeze that is in force now.
+// Requirements describes, in sentences, what a change with these risks to the manifest at path needs before it can start:
+// approvals, earlier environments, a window, and the end of any freeze that is active now.
 func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sentences []string) {
 	e := r.Of(path)
 	for _, a := range e.Approvals {
@@ -38,18 +38,18 @@ func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sent
 		sentences = append(sentences, "Starts after "+after+" has the change.")
 	}
 	if len(e.Windows) > 0 {
-		sentences = append(sentences, fmt.Sprintf("Starts in a window: %s %s.", listed(e.Windows, Window.String, "; "), e.Windows[0].Zone))
+		sentences = append(sentences, fmt.Sprintf("Starts in a window: %s %s.", joinFunc(e.Windows, Window.String, "; "), e.Windows[0].Zone))
 	}
 	for _, f := range e.Freezes {
-		if !now.Before(f.From) && now.Before(f.To) {
+		if f.isActive(now) {
 			sentences = append(sentences, "Changes are frozen from "+f.String()+".")
 		}
 	}
 	return sentences
 }
 
-// Unmatched warns of a likely typo in paths: an environment without clusters, while other clusters have no environment. The map
-// has the path of each cluster's manifest by its name.
+// Unmatched warns of likely typos in path patterns. It reports each environment that has no cluster, provided that some cluster
+// has no environment. manifests maps each cluster name to the path of its manifest.
 func (r Rules) Unmatched(manifests map[string]string) (warnings []desired.Problem) {
 	members := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(manifests)) {

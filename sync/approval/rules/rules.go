@@ -10,28 +10,27 @@ import (
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
-// File is where the rules stand, at the root of the repository.
+// File is the name of the rules file at the root of the repository.
 const File = "quorate.yaml"
 
 // Rules are a repository's approval rules. The zero value lets everything proceed.
 type Rules struct {
-	// Environments in the order of the file; a cluster belongs to the first whose paths
-	// match its manifest.
+	// Environments are in file order. A cluster belongs to the first one whose Paths match its manifest.
 	Environments []Environment
-	// AtOnce and QuorumAtOnce bound, over all environments, how many clusters are worked
-	// on at once, and how many of those with risk for their quorum; zero is no bound.
+	// AtOnce limits how many clusters may change at the same time, across all environments. QuorumAtOnce limits how many of those
+	// changes may affect a quorum. Zero means no limit.
 	AtOnce, QuorumAtOnce int
-	// Overriders may write the trailer [OverrideTrailer]; empty allows any user who may push.
+	// Overriders are the users who may use [OverrideTrailer]. If it is empty, any user who may push can.
 	Overriders []string
-	// StateStore is where clusters are kept whose manifests do not say it: s3://BUCKET, as kops's --state.
+	// StateStore is the default for manifests without configBase. It has the form s3://BUCKET, like kops's --state.
 	StateStore string
-	// Adopt are the existing clusters outside the repository whose plans a pull request may see.
+	// Adopt names the existing clusters outside the repository that a pull request may add and plan.
 	Adopt []string
-	// Upgrades is when upgrade pull requests are opened.
+	// Upgrades is the schedule on which upgrade pull requests are opened.
 	Upgrades Schedule
 }
 
-// A Schedule is a cron expression. The zero value is never.
+// A Schedule is a cron expression. The zero value is never due.
 type Schedule struct {
 	Text  string
 	times cron.Schedule
@@ -42,60 +41,59 @@ func (s Schedule) IsDue(since, now time.Time) bool {
 	return s.times != nil && !s.times.Next(since).After(now)
 }
 
-// An Environment is a set of clusters that are treated alike.
+// An Environment is a set of clusters that share the same rules.
 type Environment struct {
 	Name string
-	// Paths are patterns of manifests, from the repository's root; ** matches folders.
+	// Paths are patterns for manifest paths, relative to the repository root. ** matches any number of folders.
 	Paths []string
-	// After are the environments that must have the change first, all of their clusters,
-	// and be healthy with it for Soak.
+	// After names the environments that get a change first. All of their clusters must have the change, and must have been
+	// healthy with it for Soak.
 	After []string
 	Soak  time.Duration
-	// Windows are when changes may begin; none means always.
+	// Windows are the times at which a change may begin. Without any, a change may begin at any time.
 	Windows []Window
-	// Overrun is what becomes of a change that is in progress when a window closes.
+	// Overrun says what happens to a change that is in progress when a window closes.
 	Overrun Overrun
 	Freezes []Freeze
-	// Approvals are asked for all that apply to the risk of the change.
+	// Approvals are the approval rules. A change must satisfy every one that applies to one of its risks.
 	Approvals []Approval
-	// Destroy bounds how much of a cluster's resources one change may take away, in
-	// percent; zero is no bound. Deleting a whole cluster by its annotation is not bound.
+	// Destroy is the largest percentage of a cluster's resources that one change may remove. Zero means no limit. It does not
+	// apply to the deletion of a whole cluster by annotation.
 	Destroy int
-	AtOnce  int
-	Health  HealthChecks
+	// AtOnce limits how many clusters of the environment may change at the same time. Zero means no limit.
+	AtOnce int
+	Health HealthChecks
 }
 
-// Overrun is what becomes of a change when its window closes.
+// Overrun says what happens to a change that is in progress when its window closes.
 type Overrun string
 
-// The overruns. Whatever they say, a zone that was taken out recovers first.
+// The values of [Overrun]. With either one, a zone that was taken out of service is restored first.
 const (
-	// StopAtSafePoint begins nothing more until the next window.
+	// StopAtSafePoint starts no further step until the next window.
 	StopAtSafePoint Overrun = "stop"
-	// Finish carries what was begun to its end.
+	// Finish completes the change outside the window.
 	Finish Overrun = "finish"
 )
 
-// Approval requires reviewers.
+// An Approval is a rule that requires reviewers to approve changes with certain risks.
 type Approval struct {
-	// Risks are the classes that it applies to.
+	// Risks are the risk classes that the rule applies to.
 	Risks []diff.Risk
-	// Count is how many distinct reviewers must approve, the author not among them.
+	// Count is how many distinct reviewers must approve. The author does not count.
 	Count int
-	// From are who counts: names, teams as @org/team, or [CodeOwners]; empty is any user
-	// who may review.
+	// From lists whose approval counts: user names, teams as @org/team, or [CodeOwners]. If it is empty, any reviewer counts.
 	From []string
 }
 
-// CodeOwners stands for those whom the CODEOWNERS file names for what the change touches.
+// CodeOwners in [Approval.From] stands for the owners that the CODEOWNERS file names for the changed files.
 const CodeOwners = "codeowners"
 
-// OverrideTrailer in the message of the commit, with a reason, lets its change bypass
-// windows, freezes and the order of environments. It bypasses no approval, no bound and no
-// signature.
+// OverrideTrailer is the commit message trailer that lets a change bypass windows, freezes and the order of environments. Its
+// value is the reason. It does not bypass approvals, limits or signature checks.
 const OverrideTrailer = "Quorate-Override"
 
-// Of is the environment of a manifest by its path; the zero value has no rules.
+// Of returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.
 func (r Rules) Of(path string) Environment {
 	for _, e := range r.Environments {
 		if slices.ContainsFunc(e.Paths, func(pattern string) bool { return pathpattern.Match(pattern, path) }) {

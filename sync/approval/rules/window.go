@@ -5,49 +5,50 @@ import (
 	"time"
 )
 
-// A Window is open whenever the clock on the wall of its zone shows a time within it, on
-// its days. So it is shorter in the night in which the clocks leap over part of it, and
-// open twice where they repeat some.
+// A Window is a weekly period in which changes may begin. It follows the wall clock in Zone. When daylight saving time starts or
+// ends, a window is therefore shorter if the clock skips part of it, and opens twice if the clock repeats part of it.
 type Window struct {
 	Days []time.Weekday
-	// From and To are minutes since midnight. A window whose To is not after its From ends
-	// on the next day, and belongs to the day it begins on.
+	// From and To are minutes since midnight. If To is not after From, the window ends on the next day. Days lists the days on
+	// which the window opens.
 	From, To int
 	Zone     *time.Location
 }
 
-func (w Window) open(t time.Time) bool {
+func (w Window) isOpen(t time.Time) bool {
 	t = t.In(w.Zone)
-	shows := t.Hour()*60 + t.Minute()
-	today := slices.Contains(w.Days, t.Weekday())
-	yesterday := slices.Contains(w.Days, (t.Weekday()+6)%7)
+	minute := t.Hour()*60 + t.Minute()
+	openedToday := slices.Contains(w.Days, t.Weekday()) && w.From <= minute
 	if w.From < w.To {
-		return today && w.From <= shows && shows < w.To
+		return openedToday && minute < w.To
 	}
-	return today && w.From <= shows || yesterday && shows < w.To
+	// The window spans midnight.
+	openedYesterday := slices.Contains(w.Days, (t.Weekday()+6)%7)
+	return openedToday || openedYesterday && minute < w.To
 }
 
-// opens reports whether any of the windows is open; none means always.
-func opens(windows []Window, t time.Time) bool {
-	return len(windows) == 0 || slices.ContainsFunc(windows, func(w Window) bool { return w.open(t) })
+// isAnyOpen reports whether any of the windows is open at t. It is always true for an empty list.
+func isAnyOpen(windows []Window, t time.Time) bool {
+	return len(windows) == 0 || slices.ContainsFunc(windows, func(w Window) bool { return w.isOpen(t) })
 }
 
-// nextOpening is the first minute after t in which a window is open; zero if there is none
-// within the week and the day that windows repeat in.
+// nextOpening returns the first minute after t at which a window is open. Windows repeat weekly, so it searches eight days and
+// returns the zero time if it finds none.
 func nextOpening(windows []Window, t time.Time) time.Time {
 	t = t.Truncate(time.Minute)
 	for end := t.AddDate(0, 0, 8); t.Before(end); {
-		if t = t.Add(time.Minute); opens(windows, t) {
+		t = t.Add(time.Minute)
+		if isAnyOpen(windows, t) {
 			return t.In(windows[0].Zone)
 		}
 	}
 	return time.Time{}
 }
 
-// A Freeze lets nothing begin between two moments.
+// A Freeze is a period in which no change may begin.
 type Freeze struct {
-	From, To time.Time // To is not part of it
+	From, To time.Time // To is exclusive
 	Reason   string
 }
 
-func (f Freeze) holds(t time.Time) bool { return !t.Before(f.From) && t.Before(f.To) }
+func (f Freeze) isActive(t time.Time) bool { return !t.Before(f.From) && t.Before(f.To) }

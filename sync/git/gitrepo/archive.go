@@ -12,16 +12,16 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 )
 
-// ErrNoNotes says that a clone holds no such notes: git does not fetch them unless it is told to.
+// ErrNoNotes means that a clone does not have the notes ref. git does not fetch notes by default.
 var ErrNoNotes = errors.New("the clone has no such notes; fetch them: git fetch origin 'refs/notes/*:refs/notes/*'")
 
-// An Archive is a clone on this disk that is only read, without any remote.
+// An Archive gives read-only access to a local clone. It never contacts a remote.
 type Archive struct {
 	dir   string
 	store storer.Storer
 }
 
-// OpenArchive opens a bare repository, or the one that a working copy at or above the folder has.
+// OpenArchive opens the bare repository at dir, or the repository of the working copy that contains dir.
 func OpenArchive(dir string) (*Archive, error) {
 	repo, err := git.PlainOpenWithOptions(dir, &git.PlainOpenOptions{EnableDotGitCommonDir: true})
 	if errors.Is(err, git.ErrRepositoryNotExists) {
@@ -36,7 +36,7 @@ func OpenArchive(dir string) (*Archive, error) {
 	return &Archive{dir, repo.Storer}, nil
 }
 
-// CheckedOut is the commit of the working copy at or above the folder; empty if there is none.
+// CheckedOut returns the HEAD commit of the working copy that contains dir, or "" if there is none.
 func CheckedOut(dir string) string {
 	if a, err := OpenArchive(dir); err == nil {
 		if head, err := storer.ResolveReference(a.store, plumbing.HEAD); err == nil {
@@ -52,16 +52,16 @@ func (a *Archive) Has(commit string) bool {
 	return err == nil
 }
 
-// Notes are the notes of a ref as they are now; ErrNoNotes if there is no such ref.
+// Notes returns the current content of a notes ref. It returns ErrNoNotes if the ref does not exist.
 func (a *Archive) Notes(ref string) (*Notes, error) {
-	tip, err := a.tip(ref)
+	tip, err := a.resolveNotesRef(ref)
 	if err != nil {
 		return nil, err
 	}
 	return notesAt(a.store, tip)
 }
 
-func (a *Archive) tip(ref string) (plumbing.Hash, error) {
+func (a *Archive) resolveNotesRef(ref string) (plumbing.Hash, error) {
 	tip, err := a.store.Reference(plumbing.ReferenceName(ref))
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
 		return plumbing.ZeroHash, fmt.Errorf("%s in %s: %w", ref, a.dir, ErrNoNotes)
@@ -72,19 +72,19 @@ func (a *Archive) tip(ref string) (plumbing.Hash, error) {
 	return tip.Hash(), nil
 }
 
-// Loss is a file beside the notes that a later commit of the notes took away or wrote anew.
+// Loss is a file in a notes ref that a later commit of that ref deleted or overwrote.
 type Loss struct {
 	Path    string
-	Changed bool   // there is still a file of that name
+	Changed bool   // overwritten rather than deleted
 	Commit  string // of the notes ref
 	By      string
 	When    time.Time
 }
 
-// Losses finds, in the whole history of a notes ref, what was changed or taken away below a folder
-// that only ever grows.
+// Losses searches the whole history of a notes ref for files below dir that were overwritten or deleted. dir is expected to
+// be append-only.
 func (a *Archive) Losses(ref, dir string) ([]Loss, error) {
-	tip, err := a.tip(ref)
+	tip, err := a.resolveNotesRef(ref)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (a *Archive) Losses(ref, dir string) ([]Loss, error) {
 	var all []Loss
 	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(c *object.Commit) error {
 		return c.Parents().ForEach(func(parent *object.Commit) error {
-			found, err := a.lost(parent, c, dir)
+			found, err := a.lossesInCommit(parent, c, dir)
 			all = append(all, found...)
 			return err
 		})
@@ -106,21 +106,22 @@ func (a *Archive) Losses(ref, dir string) ([]Loss, error) {
 	return all, nil
 }
 
-func (a *Archive) lost(parent, c *object.Commit, dir string) ([]Loss, error) {
-	was, err := folderAt(a.store, parent.TreeHash, dir)
+// lossesInCommit returns the files below dir that exist in parent and that c overwrites or deletes.
+func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]Loss, error) {
+	before, err := findFolder(a.store, parent.TreeHash, dir)
 	if err != nil {
 		return nil, err
 	}
-	is, err := folderAt(a.store, c.TreeHash, dir)
+	after, err := findFolder(a.store, c.TreeHash, dir)
 	if err != nil {
 		return nil, err
 	}
-	compare := comparison{a.store, maxCompared}
-	changes, err := compare.changes(was, is)
+	compare := treeDiffer{a.store, maxCompared}
+	changes, err := compare.diffTrees(before, after)
 	var all []Loss
-	for below, change := range changes {
-		if change.was != (version{}) {
-			all = append(all, Loss{path.Join(dir, below), change.is != (version{}), c.Hash.String(), words(c.Author.Name), c.Author.When})
+	for relative, change := range changes {
+		if change.before != (version{}) {
+			all = append(all, Loss{path.Join(dir, relative), change.after != (version{}), c.Hash.String(), sanitizeCommitText(c.Author.Name), c.Author.When})
 		}
 	}
 	return all, err

@@ -18,30 +18,31 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Auth holds the credentials for a remote, or says where they are found: everything that is a file or
-// a function is read anew for each exchange, so that a secret may be replaced while we run. The zero value
-// uses what is in the URL, and for SSH the running agent. SSH hosts are always checked against
-// known_hosts; there is no way to skip it.
+// Auth holds the credentials for a remote, or where to find them. Files are read and Ask is called for each request, so
+// secrets can be rotated without a restart. The zero value uses the credentials in the URL, or the running agent for SSH. SSH
+// hosts are always checked against known_hosts.
 type Auth struct {
-	// Token is sent over HTTPS as the password of the user that the URL names, or of "git", which every Git host accepts beside a token.
+	// Token is sent over HTTPS as the password. The user is the one in the URL, or else "git", which every Git host accepts
+	// with a token.
 	Token string `yaml:"-"`
-	// Ask, if set, is asked for user name and password instead; the tokens of GitHub Apps live for an hour.
+	// Ask, if set, supplies user name and password in place of Token. GitHub App tokens need it: they expire after an hour.
 	Ask func(ctx context.Context) (username, password string, err error) `yaml:"-"`
 
-	// For SSH: a private key in PEM, or the agent if empty; the file with its passphrase; and $SSH_KNOWN_HOSTS, then
-	// OpenSSH's usual places if there are no files with known hosts.
+	// SSHKeyFile is a private key in PEM; if it is empty, the agent is used. SSHPassphraseFile contains the key's passphrase.
+	// KnownHosts defaults to $SSH_KNOWN_HOSTS, and then to OpenSSH's usual files.
 	SSHKeyFile        string   `yaml:"sshKeyFile"`
 	SSHPassphraseFile string   `yaml:"sshPassphraseFile"`
 	KnownHosts        []string `yaml:"knownHostsFiles"`
 }
 
-// fits refuses what could never work, or must not be tried, before anything is asked.
-func (a Auth) fits(ep *transport.Endpoint) error {
+// validateFor rejects unsupported schemes, and credentials that would be sent over plain HTTP to another host.
+func (a Auth) validateFor(ep *transport.Endpoint) error {
 	switch ep.Protocol {
 	case "https", "ssh", "file":
 		return nil
 	case "http":
-		if secret := a.Token != "" || a.Ask != nil || ep.User+ep.Password != ""; secret && !loopback(ep.Host) { // a token can be given as the user
+		hasSecret := a.Token != "" || a.Ask != nil || ep.User+ep.Password != "" // a token can be given as the user
+		if hasSecret && !isLoopback(ep.Host) {
 			return errors.New("a token or password is only sent over https")
 		}
 		return nil
@@ -49,18 +50,18 @@ func (a Auth) fits(ep *transport.Endpoint) error {
 	return fmt.Errorf("scheme %s:// is not supported; use a path, file, https or ssh", ep.Protocol)
 }
 
-// method picks what fits the URL; nil means that the transport needs or finds nothing more.
-func (a Auth) method(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
+// authMethod returns the authentication for the endpoint's protocol. It returns nil if there is nothing to add to the URL.
+func (a Auth) authMethod(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
 	switch ep.Protocol {
 	case "http", "https":
-		return a.http(ctx, ep)
+		return a.httpAuth(ctx, ep)
 	case "ssh":
 		return sshAuth{Auth: a, user: cmp.Or(ep.User, gitssh.DefaultUsername), addr: net.JoinHostPort(ep.Host, strconv.Itoa(cmp.Or(ep.Port, gitssh.DefaultPort)))}, nil
 	}
 	return nil, nil
 }
 
-func (a Auth) http(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
+func (a Auth) httpAuth(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
 	username := ""
 	password := a.Token
 	if a.Ask != nil {
@@ -75,8 +76,8 @@ func (a Auth) http(ctx context.Context, ep *transport.Endpoint) (transport.AuthM
 	return &githttp.BasicAuth{Username: cmp.Or(username, ep.User, "git"), Password: password}, nil
 }
 
-// sshAuth reads key, agent and known hosts anew for each connection, so that a rotated key or a
-// restarted agent needs no restart of ours.
+// sshAuth reads the key, agent and known hosts for each connection, so that Quorate needs no restart after a key rotation or
+// an agent restart.
 type sshAuth struct {
 	Auth
 	user, addr string
@@ -98,7 +99,7 @@ func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
 		// Without this the server may offer a key of a type that known_hosts does not list.
 		HostKeyAlgorithms: db.HostKeyAlgorithms(s.addr),
 	}
-	method, err := s.signer(hosts)
+	method, err := s.publicKeyAuth(hosts)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrAuth, err)
 	}
@@ -110,8 +111,8 @@ func (s sshAuth) ClientConfig() (*ssh.ClientConfig, error) {
 	return cfg, nil
 }
 
-// signer uses the key file, or whatever the agent holds.
-func (s sshAuth) signer(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
+// publicKeyAuth authenticates with the key file, or with the agent's keys if no file is configured.
+func (s sshAuth) publicKeyAuth(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, error) {
 	if s.SSHKeyFile == "" {
 		agent, err := gitssh.NewSSHAgentAuth(s.user)
 		if err != nil {
@@ -120,7 +121,7 @@ func (s sshAuth) signer(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, 
 		agent.HostKeyCallbackHelper = hosts
 		return agent, nil
 	}
-	passphrase, err := s.passphrase()
+	passphrase, err := s.readPassphrase()
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +133,7 @@ func (s sshAuth) signer(hosts gitssh.HostKeyCallbackHelper) (gitssh.AuthMethod, 
 	return key, nil
 }
 
-func (s sshAuth) passphrase() (string, error) {
+func (s sshAuth) readPassphrase() (string, error) {
 	if s.SSHPassphraseFile == "" {
 		return "", nil
 	}
@@ -140,7 +141,7 @@ func (s sshAuth) passphrase() (string, error) {
 	return strings.TrimRight(string(text), "\r\n"), err
 }
 
-func loopback(host string) bool {
+func isLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
 	return host == "localhost" || (err == nil && addr.IsLoopback())
 }

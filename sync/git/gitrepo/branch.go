@@ -24,17 +24,18 @@ const (
 type Branch struct {
 	// Tip is empty if there is no such branch.
 	Tip string
-	// Replaceable says that a force-push would lose no user's work: the base contains the branch, or all but one commit that
-	// Quorate made.
+	// Replaceable is true if a force-push would lose no user's work: the base contains the whole branch, or all of it except
+	// a last commit by Quorate.
 	Replaceable bool
-	// Merged says that the base contains all of it.
+	// Merged is true if the base contains the whole branch.
 	Merged bool
 }
 
-// FetchBranch brings a branch into the mirror, which must have the commit base. It needs permission to push.
+// FetchBranch fetches a branch and compares it with the commit base, which must be in the mirror. It needs permission to
+// push.
 func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, error) {
 	ref := plumbing.NewBranchReferenceName(name)
-	exists, err := reading(r, fmt.Sprintf("find branch %s of %s", name, r), func() (bool, error) {
+	exists, err := withMirror(r, fmt.Sprintf("find branch %s of %s", name, r), func() (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 		defer cancel()
 		push, err := r.openPush(ctx)
@@ -42,7 +43,7 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 			return false, err
 		}
 		defer push.session.Close()
-		return !push.adv.References[ref.String()].IsZero(), nil
+		return !push.advertised.References[ref.String()].IsZero(), nil
 	})
 	if err != nil || !exists {
 		return Branch{Replaceable: err == nil}, err
@@ -54,9 +55,9 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 	if merged, err := r.Holds(base, tip); merged || err != nil {
 		return Branch{tip, merged, merged}, err
 	}
-	lastOfUsers, err := reading(r, "read branch "+name, func() (string, error) {
-		c, err := r.commitOf(plumbing.NewHash(tip))
-		if err == nil && c.NumParents() == 1 && c.Author.Email == committerEmail && c.Committer.Email == committerEmail {
+	lastUserCommit, err := withMirror(r, "read branch "+name, func() (string, error) {
+		c, err := r.resolveCommit(plumbing.NewHash(tip))
+		if err == nil && c.NumParents() == 1 && isMadeByQuorate(c) {
 			return c.ParentHashes[0].String(), nil
 		}
 		return tip, err
@@ -64,21 +65,25 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 	if err != nil {
 		return Branch{}, err
 	}
-	contained, err := r.Holds(base, lastOfUsers)
+	contained, err := r.Holds(base, lastUserCommit)
 	return Branch{tip, contained, false}, err
 }
 
-// A NewCommit replaces files of its parent.
+func isMadeByQuorate(c *object.Commit) bool {
+	return c.Author.Email == committerEmail && c.Committer.Email == committerEmail
+}
+
+// A NewCommit describes a commit to create: its parent, its message and the files that it adds or replaces.
 type NewCommit struct {
 	Parent, Message string
-	// Files are by their paths from the root of the repository.
+	// Files maps paths from the repository root to their new content.
 	Files map[string][]byte
 }
 
 // PushBranch makes a commit, force-pushes it to a branch and returns its hash. The remote refuses the push unless the branch is
 // still at old, which is empty for a new branch. The followed branch is never pushed to.
 func (r *Repo) PushBranch(ctx context.Context, name, old string, commit NewCommit) (string, error) {
-	return reading(r, fmt.Sprintf("push branch %s to %s", name, r), func() (string, error) {
+	return withMirror(r, fmt.Sprintf("push branch %s to %s", name, r), func() (string, error) {
 		ref := plumbing.NewBranchReferenceName(name)
 		if ref == r.cfg.remoteRef() {
 			return "", fmt.Errorf("%s is the branch that is applied", name)
@@ -86,17 +91,17 @@ func (r *Repo) PushBranch(ctx context.Context, name, old string, commit NewCommi
 		fresh := memory.NewStorage()
 		staged := transactional.NewObjectStorage(r.store, fresh)
 		parent := plumbing.NewHash(commit.Parent)
-		tree, err := notesAt(staged, parent) // which edits any tree
+		tree, err := notesAt(staged, parent) // Notes can edit the tree of any commit
 		if err != nil {
 			return "", err
 		}
 		for path, data := range commit.Files {
-			if tree.root, err = tree.put(tree.root, strings.Split(path, "/"), data); err != nil {
+			if tree.root, err = tree.writeFile(tree.root, strings.Split(path, "/"), data); err != nil {
 				return "", err
 			}
 		}
 		by := object.Signature{Name: committerName, Email: committerEmail, When: time.Now()}
-		hash, err := tree.add(&object.Commit{Author: by, Committer: by, TreeHash: tree.root, Message: commit.Message, ParentHashes: []plumbing.Hash{parent}})
+		hash, err := tree.writeObject(&object.Commit{Author: by, Committer: by, TreeHash: tree.root, Message: commit.Message, ParentHashes: []plumbing.Hash{parent}})
 		if err != nil {
 			return "", err
 		}
@@ -107,6 +112,6 @@ func (r *Repo) PushBranch(ctx context.Context, name, old string, commit NewCommi
 			return "", err
 		}
 		defer push.session.Close()
-		return hash.String(), push.swap(ctx, ref, plumbing.NewHash(old), hash, staged, slices.Collect(maps.Keys(fresh.Objects)))
+		return hash.String(), push.compareAndSwapRef(ctx, ref, plumbing.NewHash(old), hash, staged, slices.Collect(maps.Keys(fresh.Objects)))
 	})
 }

@@ -47,7 +47,7 @@ func TestATokenIsThePasswordOfWhomTheURLNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		method, err := Auth{Token: "hush"}.method(t.Context(), at)
+		method, err := Auth{Token: "hush"}.authMethod(t.Context(), at)
 		if as, ok := method.(*githttp.BasicAuth); err != nil || !ok || as.Username != want || as.Password != "hush" {
 			t.Errorf("%s: %v %v", url, method, err)
 		}
@@ -85,7 +85,7 @@ func TestAnSSHKeyMayHaveAPassphraseInAFile(t *testing.T) {
 		"a missing file": {"/no/such/file", false},
 	} {
 		s := sshAuth{Auth: Auth{SSHKeyFile: file, SSHPassphraseFile: c.passphrase}}
-		if _, err := s.signer(gitssh.HostKeyCallbackHelper{}); (err == nil) != c.opens {
+		if _, err := s.publicKeyAuth(gitssh.HostKeyCallbackHelper{}); (err == nil) != c.opens {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 )
 
-// ListLocal is [Repo.Units] for files and folders on disk, committed or not. A file that is named is read whatever its
-// name and content. The search for skipped files covers the working copy that a path is in; outside of one, the folder
-// that is named, or the files beside the file that is named. rules are the quorate.yaml files, by their local names.
+// ListLocal is [Repo.Units] for files and folders on disk, committed or not. A file given in paths is read whatever its name
+// and content. The search for skipped files covers the working copy that contains a path. Outside a working copy it covers
+// the given folder, or the files next to the given file. rules are the quorate.yaml files, under their local names.
 func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	args, base, err := resolveArguments(paths)
 	if err != nil {
@@ -25,13 +25,13 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	w := newWalk(d, Limits{}.withDefaults())
 	var rulesFiles []entry
 	for _, a := range args {
-		w.isRules = func(e entry) bool {
-			is := e.name == rulesFile && (!a.inRepository || e.file == a.resolved || filepath.Dir(e.file) == a.root)
-			if is {
-				w.visited[e.path] = true
-				rulesFiles = append(rulesFiles, e)
+		w.isRulesFile = func(e entry) bool {
+			if !a.isRulesFile(e) {
+				return false
 			}
-			return is
+			w.visited[e.path] = true
+			rulesFiles = append(rulesFiles, e)
+			return true
 		}
 		if err := d.readArgument(w, a); err != nil {
 			return Listing{}, nil, err
@@ -42,15 +42,15 @@ func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 		if a.inRepository {
 			depth = w.limits.Depth
 		}
-		if err := w.searchAround(d.pathOf(a.resolved), d.pathOf(a.root), depth); err != nil {
+		if err := w.searchParents(d.relativePath(a.resolved), d.relativePath(a.root), depth); err != nil {
 			return Listing{}, nil, err
 		}
 	}
-	// With several paths, what the search below one has skipped may have been read for another.
+	// With several paths, a file that was skipped for one path may have been read for another.
 	w.skipped = slices.DeleteFunc(w.skipped, func(f SkippedFile) bool {
 		return slices.ContainsFunc(w.manifests, func(m manifest) bool { return m.path == f.Path && m.refused == "" })
 	})
-	if listing, err = w.listing(); err != nil {
+	if listing, err = w.buildListing(); err != nil {
 		return Listing{}, nil, err
 	}
 	listing.LocalName = func(at string) string { return localName(filepath.Join(base, filepath.FromSlash(at)), args) }
@@ -69,12 +69,22 @@ type argument struct {
 	given    string
 	resolved string // absolute, without links
 	isDir    bool
-	// root is that of the working copy if inRepository is set, and else the folder that is named or holds the file.
+	// root is the root of the working copy if inRepository is set. Otherwise it is the given folder, or the folder of the
+	// given file.
 	root         string
 	inRepository bool
 }
 
-// resolveArguments also returns the folder that holds all their roots.
+// isRulesFile reports whether e is a quorate.yaml that holds rules. In a working copy it must be at the root, or be the
+// argument itself.
+func (a argument) isRulesFile(e entry) bool {
+	if e.name != rulesFile {
+		return false
+	}
+	return !a.inRepository || e.file == a.resolved || filepath.Dir(e.file) == a.root
+}
+
+// resolveArguments resolves each path and finds its root. base is the deepest folder that contains all the roots.
 func resolveArguments(paths []string) (args []argument, base string, err error) {
 	for _, given := range paths {
 		info, err := os.Stat(given)
@@ -88,7 +98,8 @@ func resolveArguments(paths []string) (args []argument, base string, err error) 
 		if resolved, err := filepath.EvalSymlinks(a.resolved); err == nil { // a pipe, as in <(…), resolves to nothing
 			a.resolved = resolved
 		}
-		if a.root = a.resolved; !a.isDir {
+		a.root = a.resolved
+		if !a.isDir {
 			a.root = filepath.Dir(a.resolved)
 		}
 		if root, ok := FindWorkingCopy(a.root); ok {
@@ -121,7 +132,7 @@ func hasGitDir(dir string) bool {
 	return err == nil
 }
 
-// isBelow is also true of dir itself.
+// isBelow reports whether file is dir or is inside it.
 func isBelow(file, dir string) bool {
 	relative, err := filepath.Rel(dir, file)
 	return err == nil && filepath.IsLocal(relative)
@@ -140,43 +151,45 @@ func localName(file string, args []argument) string {
 // disk is the [source] of the files below a folder.
 type disk struct {
 	base         string
-	inRepository bool // so a working copy further down is a submodule
+	inRepository bool // if set, a nested working copy counts as a submodule
 }
 
-func (d disk) pathOf(file string) string {
+// relativePath converts an absolute file name to a slash-separated path from the base.
+func (d disk) relativePath(file string) string {
 	return path.Clean("./" + filepath.ToSlash(strings.TrimPrefix(file, d.base)))
 }
 
 func (d disk) readArgument(w *walk, a argument) error {
-	e := entry{name: filepath.Base(a.resolved), path: d.pathOf(a.resolved), mode: filemode.Dir, file: a.resolved}
+	e := entry{name: filepath.Base(a.resolved), path: d.relativePath(a.resolved), mode: filemode.Dir, file: a.resolved}
 	if a.isDir {
 		return w.read(e, 0)
 	}
-	if !w.visited[e.path] && !w.isRules(e) {
+	if !w.visited[e.path] && !w.isRulesFile(e) {
 		if err := w.readFile(e); err != nil {
 			return err
 		}
 	}
 	for i, m := range w.manifests {
-		w.manifests[i].named = m.named || m.path == e.path
+		w.manifests[i].isExplicit = m.isExplicit || m.path == e.path
 	}
 	return nil
 }
 
-// find is only asked for folders.
-func (d disk) find(at string) (entry, error) {
-	return entry{name: path.Base(at), path: at, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(at))}, nil
+// find assumes that the path is a folder, and does not check the disk.
+func (d disk) find(dir string) (entry, error) {
+	return entry{name: path.Base(dir), path: dir, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(dir))}, nil
 }
 
-// lookup may leave the base only outside a working copy, where there is no root to stay below.
-func (d disk) lookup(at string) (entry, error) {
+// lookup allows ".." only outside a working copy, where there is no repository root to stay below.
+func (d disk) lookup(entryPath string) (entry, error) {
 	e := entry{path: ".", mode: filemode.Dir, file: d.base}
-	for name := range strings.SplitSeq(at, "/") {
+	for name := range strings.SplitSeq(entryPath, "/") {
 		if e.mode != filemode.Dir || name == ".." && d.inRepository {
 			return entry{}, ErrPathMissing
 		}
 		if name == "." || name == ".." {
-			e.path, e.file = path.Join(e.path, name), filepath.Join(e.file, name)
+			e.path = path.Join(e.path, name)
+			e.file = filepath.Join(e.file, name)
 			e.name = filepath.Base(e.file)
 			continue
 		}

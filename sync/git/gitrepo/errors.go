@@ -36,8 +36,8 @@ var (
 	ErrCorrupt       = errors.New("the local copy of the repository is damaged and will be cloned again")
 )
 
-// classify turns what go-git and the network return into one of the classes above.
-func classify(ctx context.Context, err error) error {
+// classifyError maps an error of go-git or the network to one of the error classes above.
+func classifyError(ctx context.Context, err error) error {
 	class := ErrUnreachable
 	switch {
 	case errors.Is(err, ErrElsewhere):
@@ -48,32 +48,32 @@ func classify(ctx context.Context, err error) error {
 		return ErrEmpty
 	case errors.Is(err, transport.ErrRepositoryNotFound), errors.Is(err, git.ErrRepositoryNotExists):
 		return ErrNotFound
-	case isAs[*knownhosts.KeyError](err):
+	case hasErrorType[*knownhosts.KeyError](err):
 		class = ErrHostKey
-	case isAuth(err):
+	case isAuthError(err):
 		class = ErrAuth
-	case isAs[git.NoMatchingRefSpecError](err):
+	case hasErrorType[git.NoMatchingRefSpecError](err):
 		return ErrBranchMissing
 	case errors.Is(err, plumbing.ErrObjectNotFound):
 		class = ErrCorrupt
 	}
 	if errors.Is(err, class) {
-		return tidy{err, err}
+		return shortError{err, err}
 	}
-	return fmt.Errorf("%w: %w", class, tidy{err, printable.WithoutURL(err)})
+	return fmt.Errorf("%w: %w", class, shortError{err, printable.WithoutURL(err)})
 }
 
-// tidy is an error whose text is one short printable line: a server may answer with a page of HTML.
-type tidy struct{ error, shown error }
+// shortError wraps an error and prints shown as one short line, because a server may answer with a page of HTML.
+type shortError struct{ error, shown error }
 
-func (t tidy) Unwrap() error { return t.error }
+func (t shortError) Unwrap() error { return t.error }
 
-func (t tidy) Error() string {
-	const most = 300
-	return printable.Shorten(t.shown.Error(), most)
+func (t shortError) Error() string {
+	const maxLength = 300
+	return printable.Shorten(t.shown.Error(), maxLength)
 }
 
-func isAuth(err error) bool {
+func isAuthError(err error) bool {
 	if errors.Is(err, transport.ErrAuthenticationRequired) || errors.Is(err, transport.ErrAuthorizationFailed) ||
 		errors.Is(err, os.ErrPermission) {
 		return true
@@ -84,51 +84,54 @@ func isAuth(err error) bool {
 		strings.Contains(text, "error creating SSH agent")
 }
 
-// isNetwork says that the connection broke, as opposed to something on this disk.
-func isNetwork(err error) bool {
-	return isAs[net.Error](err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+// isNetworkError reports whether err is a connection failure rather than a problem with the local disk.
+func isNetworkError(err error) bool {
+	return hasErrorType[net.Error](err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, context.DeadlineExceeded)
 }
 
-func isAs[T error](err error) bool {
+func hasErrorType[T error](err error) bool {
 	_, ok := errors.AsType[T](err)
 	return ok
 }
 
-// missing lists what there is instead, since the usual cause is "main" against "master".
-func missing(want plumbing.ReferenceName, refs []*plumbing.Reference) error {
-	const most = 5
-	absent := ErrBranchMissing
+// missingRefError returns ErrBranchMissing or ErrTagMissing with some of the names that do exist. The usual cause is "main"
+// instead of "master".
+func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) error {
+	const maxListed = 5
+	class := ErrBranchMissing
 	if want.IsTag() {
-		absent = ErrTagMissing
+		class = ErrTagMissing
 	}
 	var names []string
 	for _, ref := range refs {
-		if ref.Name().IsBranch() && want.IsBranch() || ref.Name().IsTag() && want.IsTag() {
+		bothBranches := ref.Name().IsBranch() && want.IsBranch()
+		bothTags := ref.Name().IsTag() && want.IsTag()
+		if bothBranches || bothTags {
 			names = append(names, strconv.Quote(ref.Name().Short()))
 		}
 	}
 	slices.Sort(names)
 	if len(names) == 0 {
-		return absent
+		return class
 	}
-	return fmt.Errorf("%w; there are %s", absent, printable.Some(names, most, ", "))
+	return fmt.Errorf("%w; there are %s", class, printable.Some(names, maxListed, ", "))
 }
 
-// redact removes user name and password from a URL; paths and user@host:path stay as they are.
-func redact(raw string) string {
+// redactURL removes user name and password from a URL; paths and user@host:path stay as they are.
+func redactURL(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil || u.Host == "" {
 		return raw
 	}
-	if _, secret := u.User.Password(); secret || strings.HasPrefix(u.Scheme, "http") {
+	if _, hasPassword := u.User.Password(); hasPassword || strings.HasPrefix(u.Scheme, "http") {
 		u.User = nil
 	}
 	return u.String()
 }
 
-// maxWords bounds what is repeated of a commit, in characters.
-const maxWords = 200
+// maxCommitText bounds author names and subjects, in characters.
+const maxCommitText = 200
 
-// words are what an author wrote into a commit, safe for terminals, logs and statuses.
-func words(s string) string { return printable.Shorten(s, maxWords) }
+// sanitizeCommitText makes an author name or subject safe for terminals, logs and statuses.
+func sanitizeCommitText(s string) string { return printable.Shorten(s, maxCommitText) }

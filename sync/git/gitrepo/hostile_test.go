@@ -80,8 +80,8 @@ func TestAFolderWithTwoFilesOfOneNameIsNotRead(t *testing.T) {
 	if listing, err := listTree(tree, "", Limits{}.withDefaults(), newListingCache()); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("both were read: %v, %v", listing.Units, err)
 	}
-	c := comparison{store: repo.Storer, left: maxCompared}
-	if all, err := c.changes(o.entries(seen), o.entries(seen, hidden)); !errors.Is(err, ErrTooLarge) {
+	c := treeDiffer{store: repo.Storer, budget: maxCompared}
+	if all, err := c.diffTrees(o.entries(seen), o.entries(seen, hidden)); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("the difference is %v, %v", all, err)
 	}
 }

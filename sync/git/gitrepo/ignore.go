@@ -14,7 +14,7 @@ import (
 // IgnoreFile lists what is not read in its folder and below, in the syntax of .gitignore.
 const IgnoreFile = ".quorateignore"
 
-// IgnoreMarker matches the comment by which a file says that it is no manifest.
+// IgnoreMarker matches the comment that excludes a file from the manifests.
 var IgnoreMarker = regexp.MustCompile(`(?m)^#\s*quorate:\s*ignore\s*$`)
 
 // Every pattern is tried on every path below its file, so both their number and their length are bounded.
@@ -29,7 +29,8 @@ type ignoreRules struct {
 	hash     plumbing.Hash
 }
 
-// readIgnoreRules takes the folder's listing, or nil if it is not at hand.
+// readIgnoreRules returns the rules that apply in dir, including those of its parents. entries is the listing of dir, or nil
+// if the caller does not have it.
 func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, err error) {
 	if known, ok := w.patterns[dir]; ok {
 		return known, nil
@@ -61,11 +62,12 @@ func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, 
 	return rules, nil
 }
 
+// readIgnoreFile returns the content of the [IgnoreFile] in dir, or nil if there is none. entries may be nil.
 func (w *walk) readIgnoreFile(dir string, entries []entry) ([]byte, error) {
 	if entries == nil {
 		e, err := w.source.lookup(path.Join(dir, IgnoreFile))
 		if err != nil {
-			return nil, onlyCorruption(err)
+			return nil, ignoreUnlessCorrupt(err)
 		}
 		entries = []entry{e}
 	}

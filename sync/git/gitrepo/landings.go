@@ -11,13 +11,13 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// A Landing is one commit of the branch's own line, which is that of first parents: a merge stands for all that
-// it brought, as do pull requests that were squashed.
+// A Landing is a commit in the first-parent history of a branch. A merge commit represents everything that it merged, like a
+// squashed pull request.
 type Landing struct {
 	Hash   string
-	Parent string // the commit that the branch was at before; empty for its first
+	Parent string // the first parent; empty for a root commit
 	Author string
-	When   time.Time // committer's
+	When   time.Time // the committer date
 	Paths  []string  // files that differ from the parent's, sorted
 	// Files are the versions of those files, by path.
 	Files map[string]FileChange
@@ -26,42 +26,45 @@ type Landing struct {
 // A FileChange identifies the content and mode of a file before and after a commit. The values are only good for comparing.
 type FileChange struct{ Before, After string }
 
-// historyCache has what was read of commits, which never change. The rules ask about the same ones for every cluster.
+// historyCache caches data about commits, which never change. The approval rules ask about the same commits for every
+// cluster.
 type historyCache struct {
 	parents  map[plumbing.Hash][]plumbing.Hash
 	landings map[plumbing.Hash]Landing
-	// paths counts those of all landings, and one more for each.
+	// paths is the total number of paths in landings, plus one per landing.
 	paths int
-	// ancestors is the last answer of [Repo.knownBy], which was for the commit ancestorsOf.
+	// ancestors is the last result of [Repo.ancestorSet], computed for the commit ancestorsOf.
 	ancestors   map[plumbing.Hash]bool
 	ancestorsOf plumbing.Hash
 }
 
-// Bounds of a [historyCache], each of some 40 MB.
+// Size limits of a [historyCache]. Each corresponds to about 40 MB.
 const maxCachedCommits, maxCachedPaths = 400_000, 150_000
 
-// Landings lists how files came to be as they are in the newer commit, newest first: the landings since the older
-// commit that touch a path which touches accepts. Without any, or if the older commit is empty or unknown, it is only
-// the last landing that did so, if there was one. It reads the mirror; more than 2000 landings are ErrTooLarge.
-// Their paths and files are shared, and must not be modified.
+// Landings returns the first-parent commits after older, up to newer, that change a path accepted by touches, newest first.
+// If there are none, or if older is empty or unknown, it returns only the most recent commit that changed such a path, if
+// any. It reads only the mirror, and fails with ErrTooLarge after 2000 commits. The Paths and Files of the results are shared
+// and must not be modified.
 func (r *Repo) Landings(older, newer string, touches func(path string) bool) ([]Landing, error) {
-	return reading(r, fmt.Sprintf("how commit %.12s came about", newer), func() ([]Landing, error) {
-		return r.landings(plumbing.NewHash(older), plumbing.NewHash(newer), touches)
+	return withMirror(r, fmt.Sprintf("how commit %.12s came about", newer), func() ([]Landing, error) {
+		return r.findLandings(plumbing.NewHash(older), plumbing.NewHash(newer), touches)
 	})
 }
 
-func (r *Repo) landings(older, newer plumbing.Hash, touches func(string) bool) ([]Landing, error) {
-	known, err := r.knownBy(older)
+func (r *Repo) findLandings(older, newer plumbing.Hash, touches func(string) bool) ([]Landing, error) {
+	ancestors, err := r.ancestorSet(older)
 	if err != nil {
 		return nil, err
 	}
 	var found []Landing
-	for next, seen := newer, 0; !next.IsZero(); seen++ {
-		if (known[next] || known == nil) && len(found) > 0 {
+	next := newer
+	for seen := 0; !next.IsZero(); seen++ {
+		outsideRange := ancestors[next] || ancestors == nil
+		if outsideRange && len(found) > 0 {
 			break
 		}
-		if seen == maxSince {
-			return nil, fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxSince)
+		if seen == maxHistoryCommits {
+			return nil, fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
 		}
 		l, err := r.readLanding(next)
 		if err != nil {
@@ -75,8 +78,9 @@ func (r *Repo) landings(older, newer plumbing.Hash, touches func(string) bool) (
 	return found, nil
 }
 
-// knownBy are a commit and its ancestors, nil if there is no such commit. The caller must not modify them.
-func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
+// ancestorSet returns a commit and all its ancestors, or nil if the mirror does not have the commit. The caller must not
+// modify the result.
+func (r *Repo) ancestorSet(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	if hash.IsZero() {
 		return nil, nil
 	}
@@ -85,7 +89,7 @@ func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 		return h.ancestors, nil
 	}
 	if _, err := object.GetCommit(r.store, hash); errors.Is(err, plumbing.ErrObjectNotFound) {
-		return nil, nil // it was rewritten away, or the mirror is new
+		return nil, nil // removed by a force-push, or the mirror is new
 	}
 	if h.parents == nil || len(h.parents) > maxCachedCommits {
 		h.parents = map[plumbing.Hash][]plumbing.Hash{}
@@ -93,7 +97,8 @@ func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	all := map[plumbing.Hash]bool{}
 	for todo := []plumbing.Hash{hash}; len(todo) > 0; {
 		next := todo[len(todo)-1]
-		if todo = todo[:len(todo)-1]; all[next] {
+		todo = todo[:len(todo)-1]
+		if all[next] {
 			continue
 		}
 		if _, known := h.parents[next]; !known {
@@ -111,7 +116,7 @@ func (r *Repo) knownBy(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	return all, nil
 }
 
-// readLanding compares a commit with its parent only once.
+// readLanding returns the Landing for a commit, from the cache if possible.
 func (r *Repo) readLanding(hash plumbing.Hash) (Landing, error) {
 	h := &r.history
 	if l, known := h.landings[hash]; known {
@@ -130,29 +135,30 @@ func (r *Repo) readLanding(hash plumbing.Hash) (Landing, error) {
 		h.paths = 0
 	}
 	h.landings[hash] = l
-	h.paths = h.paths + len(l.Paths) + 1
+	h.paths += len(l.Paths) + 1
 	return l, nil
 }
 
 func (r *Repo) compareWithParent(c *object.Commit) (Landing, error) {
-	l := Landing{Hash: c.Hash.String(), Author: words(c.Author.Name), When: c.Committer.When}
-	var was plumbing.Hash
+	l := Landing{Hash: c.Hash.String(), Author: sanitizeCommitText(c.Author.Name), When: c.Committer.When}
+	var parentTree plumbing.Hash
 	if len(c.ParentHashes) > 0 {
-		before, err := object.GetCommit(r.store, c.ParentHashes[0])
+		parent, err := object.GetCommit(r.store, c.ParentHashes[0])
 		if err != nil {
 			return l, fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
-		was, l.Parent = before.TreeHash, before.Hash.String()
+		parentTree = parent.TreeHash
+		l.Parent = parent.Hash.String()
 	}
-	compare := comparison{r.store, maxCompared}
-	changes, err := compare.changes(was, c.TreeHash)
+	compare := treeDiffer{r.store, maxCompared}
+	changes, err := compare.diffTrees(parentTree, c.TreeHash)
 	if err != nil {
 		return l, fmt.Errorf("what commit %.12s changes: %w", l.Hash, err)
 	}
 	l.Paths = slices.Sorted(maps.Keys(changes))
 	l.Files = make(map[string]FileChange, len(changes))
 	for path, file := range changes {
-		l.Files[path] = FileChange{file.was.hash.String() + file.was.mode.String(), file.is.hash.String() + file.is.mode.String()}
+		l.Files[path] = FileChange{file.before.hash.String() + file.before.mode.String(), file.after.hash.String() + file.after.mode.String()}
 	}
 	return l, nil
 }

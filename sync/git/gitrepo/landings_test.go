@@ -189,7 +189,7 @@ func TestALongHistoryIsNotReadToItsBeginning(t *testing.T) {
 	o := newOrigin(t)
 	o.commit(map[string]string{"clusters/a/cluster.yaml": "1"})
 	tree := o.tree(map[string]string{"clusters/a/cluster.yaml": "1", "notes": "1"})
-	for range maxSince {
+	for range maxHistoryCommits {
 		o.commitTree(tree, o.head())
 	}
 	r, err := Open(Config{URL: o.dir, Dir: t.TempDir()})

@@ -16,7 +16,7 @@ func isKustomization(name string) bool {
 	return name == "kustomization.yaml" || name == "kustomization.yml" || name == "Kustomization"
 }
 
-// A generator is the file by which Kustomize or Helm makes manifests of other files.
+// A generator is a kustomization or a Helm Chart.yaml: a file that makes a tool generate manifests from other files.
 type generator struct {
 	file, tool, command string
 	// inputs are the files and folders that it reads.
@@ -31,8 +31,11 @@ const (
 
 func findGenerators(all []manifest) (found []generator) {
 	for _, m := range all {
-		switch dir, name := path.Dir(m.path), path.Base(m.path); {
-		case len(found) == maxGenerators:
+		if len(found) == maxGenerators {
+			break
+		}
+		dir := path.Dir(m.path)
+		switch name := path.Base(m.path); {
 		case name == helmChart:
 			found = append(found, generator{m.path, "Helm", "helm template", []string{path.Join(dir, "templates")}})
 		case isKustomization(name):
@@ -42,8 +45,8 @@ func findGenerators(all []manifest) (found []generator) {
 	return found
 }
 
-// kustomizeInputs are the files that a kustomization takes manifests from. A folder among its resources has a kustomization of
-// its own. Syntax errors are for Kustomize to report.
+// kustomizeInputs returns the YAML files among a kustomization's resources. Folders are left out, because each has its own
+// kustomization. Syntax errors are left for Kustomize to report.
 func kustomizeInputs(m manifest) (inputs []string) {
 	var doc struct {
 		Resources []string `yaml:"resources"`
@@ -59,37 +62,38 @@ func kustomizeInputs(m manifest) (inputs []string) {
 	return inputs
 }
 
-// refuseGenerated gives an error to each unit with a file that Kustomize or Helm would change: without its overlays or values
-// the file describes another cluster than its author means.
+// refuseGenerated adds an error to each unit with a file that Kustomize or Helm would change. Without its overlays or values,
+// the file does not describe the cluster that its author intends.
 func refuseGenerated(units []Unit, generators []generator) {
-	// A folder stands for the files in it, and with a slash at its end for all below it.
-	readers := map[string]generator{}
+	// A key is a file, a folder (its direct children), or a folder with a trailing slash (everything below it).
+	generatorOf := map[string]generator{}
 	for _, g := range slices.Backward(generators) {
-		readers[g.file] = g
+		generatorOf[g.file] = g
 		if g.tool == "Kustomize" {
-			readers[path.Dir(g.file)] = g
+			generatorOf[path.Dir(g.file)] = g
 		}
 		for _, input := range g.inputs {
-			readers[input], readers[input+"/"] = g, g
+			generatorOf[input] = g
+			generatorOf[input+"/"] = g
 		}
 	}
 	for i, u := range units {
 		for _, f := range u.Files {
-			places := []string{f.Path, path.Dir(f.Path)}
+			keys := []string{f.Path, path.Dir(f.Path)}
 			for dir := path.Dir(f.Path); dir != "."; dir = path.Dir(dir) {
-				places = append(places, dir+"/")
+				keys = append(keys, dir+"/")
 			}
-			if at := slices.IndexFunc(places, func(place string) bool { return readers[place].file != "" }); at >= 0 {
-				g := readers[places[at]]
+			if match := slices.IndexFunc(keys, func(key string) bool { return generatorOf[key].file != "" }); match >= 0 {
+				g := generatorOf[keys[match]]
 				units[i].TreeHash += " " + g.file
-				units[i].Problems = append(units[i].Problems, kopsspec.Problem{File: g.file, Line: 1, Column: 1, Severity: kopsspec.Error, Message: g.explain()})
+				units[i].Problems = append(units[i].Problems, kopsspec.Problem{File: g.file, Line: 1, Column: 1, Severity: kopsspec.Error, Message: g.errorMessage()})
 				break
 			}
 		}
 	}
 }
 
-func (g generator) explain() string {
+func (g generator) errorMessage() string {
 	return strings.Join([]string{
 		"Quorate does not run " + g.tool + ", and does not read its sources as manifests",
 		"commit the rendered files (" + g.command + ") in a folder of their own, and list the sources in " + IgnoreFile,

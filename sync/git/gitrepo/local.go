@@ -27,9 +27,9 @@ import (
 	"github.com/go-git/go-git/v5/storage/filesystem"
 )
 
-// go-git reaches repositories on disk by running the git program, whose receive-pack runs the
-// hooks of that repository. Answering in process runs nothing and needs no git installed. The
-// table of transports is a global of go-git without a lock, so only init may write it.
+// By default go-git accesses local repositories by running the git program, whose receive-pack runs the repository's hooks.
+// Serving them in process runs no hooks and needs no git binary. go-git's table of transports is a global without a lock, so
+// only init may write it.
 //
 //nolint:gochecknoinits // see above: later would be a data race
 func init() { client.InstallProtocol("file", localTransport{}) }
@@ -55,7 +55,7 @@ func (localTransport) NewReceivePackSession(ep *transport.Endpoint, auth transpo
 	return localReceive{session, store}, err
 }
 
-// openLocal accepts what git accepts: a bare repository, a working copy, a linked worktree.
+// openLocal opens a bare repository, a working copy or a linked worktree.
 func openLocal(dir string) (*filesystem.Storage, error) {
 	repo, err := git.PlainOpenWithOptions(dir, &git.PlainOpenOptions{EnableDotGitCommonDir: true})
 	if errors.Is(err, git.ErrRepositoryNotExists) || errors.Is(err, syscall.ENOTDIR) {
@@ -64,21 +64,21 @@ func openLocal(dir string) (*filesystem.Storage, error) {
 	if err != nil {
 		return nil, err
 	}
-	store := repo.Storer.(*filesystem.Storage) // as it is of all that are opened by a path
-	return filesystem.NewStorage(lockless{store.Filesystem()}, cache.NewObjectLRU(objectCache)), nil
+	store := repo.Storer.(*filesystem.Storage) // always this type for a repository opened by path
+	return filesystem.NewStorage(lockHidingFS{store.Filesystem()}, cache.NewObjectLRU(objectCacheBytes)), nil
 }
 
-// lockless hides git's lock files, which go-git takes for refs, and for damaged ones when they
-// are empty, as they are while git starts to write.
-type lockless struct{ billy.Filesystem }
+// lockHidingFS hides git's lock files. go-git mistakes them for refs, and fails on the empty ones that exist while git starts
+// a write.
+type lockHidingFS struct{ billy.Filesystem }
 
-func (fs lockless) ReadDir(dir string) ([]os.FileInfo, error) {
+func (fs lockHidingFS) ReadDir(dir string) ([]os.FileInfo, error) {
 	files, err := fs.Filesystem.ReadDir(dir)
 	return slices.DeleteFunc(files, func(f os.FileInfo) bool { return strings.HasSuffix(f.Name(), lockSuffix) }), err
 }
 
-// localUpload ignores what the client has and this repository has not, as git does: after a
-// force-push and a garbage collection the old head exists only in the mirror.
+// localUpload serves fetches. Like git, it ignores objects that only the client has: after a force-push and a garbage
+// collection, the old head exists only in the mirror.
 type localUpload struct {
 	transport.UploadPackSession
 	store storer.EncodedObjectStorer
@@ -95,24 +95,16 @@ func (s localUpload) UploadPack(ctx context.Context, req *packp.UploadPackReques
 	return packp.NewUploadPackResponseWithPackfile(req, encodePack(s.store, objects)), nil
 }
 
-// listMissingObjects compares each new commit with its parent, where go-git's server would read every tree that the client has.
-// It is false for a first clone, and for anything but commits with a readable history.
+// listMissingObjects returns the objects that the client needs for wants, given that it has haves. It compares each new
+// commit with its parent, whereas go-git's server reads every tree that the client has. ok is false for a first clone, and if
+// any hash is not a commit with a readable history.
 func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbing.Hash) (objects []plumbing.Hash, ok bool) {
 	seen := map[plumbing.Hash]bool{}
-	walk := func(from []plumbing.Hash, visit func(*object.Commit) error) bool {
-		return !slices.ContainsFunc(from, func(hash plumbing.Hash) bool {
-			c, err := object.GetCommit(store, hash)
-			return err != nil || object.NewCommitPreorderIter(c, seen, nil).ForEach(func(c *object.Commit) error {
-				seen[c.Hash] = true
-				return visit(c)
-			}) != nil
-		})
-	}
-	if len(haves) == 0 || !walk(haves, func(*object.Commit) error { return nil }) {
+	if len(haves) == 0 || walkUnseenCommits(store, seen, haves, func(*object.Commit) error { return nil }) != nil {
 		return nil, false
 	}
 	missing := map[plumbing.Hash]bool{}
-	ok = walk(wants, func(c *object.Commit) error {
+	err := walkUnseenCommits(store, seen, wants, func(c *object.Commit) error {
 		missing[c.Hash] = true
 		parent, err := c.Parent(0)
 		if errors.Is(err, object.ErrParentNotFound) {
@@ -124,22 +116,41 @@ func listMissingObjects(store storer.EncodedObjectStorer, wants, haves []plumbin
 		}
 		return addChangedObjects(store, missing, map[[2]plumbing.Hash]bool{}, parent.TreeHash, c.TreeHash)
 	})
-	return slices.Collect(maps.Keys(missing)), ok
+	return slices.Collect(maps.Keys(missing)), err == nil
 }
 
-// addChangedObjects adds a tree and what it has in other versions than the tree was, which may be zero. done has the pairs that were compared.
-func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]bool, done map[[2]plumbing.Hash]bool, was, is plumbing.Hash) error {
-	if was == is || done[[2]plumbing.Hash{was, is}] {
+// walkUnseenCommits calls fn for each commit that is reachable from tips and not in seen, and adds the commit to seen.
+func walkUnseenCommits(store storer.EncodedObjectStorer, seen map[plumbing.Hash]bool, tips []plumbing.Hash, fn func(*object.Commit) error) error {
+	for _, hash := range tips {
+		tip, err := object.GetCommit(store, hash)
+		if err != nil {
+			return err
+		}
+		err = object.NewCommitPreorderIter(tip, seen, nil).ForEach(func(c *object.Commit) error {
+			seen[c.Hash] = true
+			return fn(c)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addChangedObjects adds newTree to into, with every object below it that differs from oldTree. oldTree may be zero. done
+// records the pairs of trees that were already compared.
+func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]bool, done map[[2]plumbing.Hash]bool, oldTree, newTree plumbing.Hash) error {
+	if oldTree == newTree || done[[2]plumbing.Hash{oldTree, newTree}] {
 		return nil
 	}
-	into[is] = true
-	done[[2]plumbing.Hash{was, is}] = true
-	compare := comparison{store, maxCompared}
-	before, err := compare.entries(was)
+	into[newTree] = true
+	done[[2]plumbing.Hash{oldTree, newTree}] = true
+	compare := treeDiffer{store, maxCompared}
+	before, err := compare.readEntries(oldTree)
 	if err != nil {
 		return err
 	}
-	after, err := compare.entries(is)
+	after, err := compare.readEntries(newTree)
 	if err != nil {
 		return err
 	}
@@ -149,7 +160,7 @@ func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]
 		case v.mode != filemode.Dir:
 			into[v.hash] = true
 		default:
-			if err := addChangedObjects(store, into, done, before[name].folder(), v.hash); err != nil {
+			if err := addChangedObjects(store, into, done, before[name].asFolder(), v.hash); err != nil {
 				return err
 			}
 		}
@@ -157,8 +168,8 @@ func addChangedObjects(store storer.EncodedObjectStorer, into map[plumbing.Hash]
 	return nil
 }
 
-// localReceive takes the place of the receiving half of go-git's server, which does not compare
-// the old value of a ref before it writes the new one.
+// localReceive serves pushes. It replaces go-git's implementation, which does not compare the old value of a ref before
+// writing the new one.
 type localReceive struct {
 	transport.ReceivePackSession
 	store *filesystem.Storage
@@ -168,8 +179,8 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 	report := packp.NewReportStatus()
 	report.UnpackStatus = "ok"
 	if req.Packfile != nil {
-		// The wrapper hides the store's pack writer: like git, unpack small pushes into single
-		// objects, which git's own housekeeping then packs.
+		// The wrapper hides the store's pack writer, so the push is unpacked into loose objects, as git does with small
+		// pushes. git gc packs them later.
 		if err := packfile.UpdateObjectStorage(struct{ storer.Storer }{s.store}, req.Packfile); err != nil {
 			return nil, errors.Join(err, req.Packfile.Close())
 		}
@@ -179,7 +190,7 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 	}
 	for _, cmd := range req.Commands {
 		status := &packp.CommandStatus{ReferenceName: cmd.Name, Status: "ok"}
-		if err := s.update(cmd); err != nil {
+		if err := s.updateRef(cmd); err != nil {
 			status.Status = err.Error()
 		}
 		report.CommandStatuses = append(report.CommandStatuses, status)
@@ -189,22 +200,21 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 
 const (
 	lockSuffix = ".lock"
-	// staleLock is the age from which a lock file is taken for the remains of a killed process;
-	// git holds one for the time of one small write. It is over before a standby takes the place of a killed leader.
-	staleLock = 10 * time.Second
+	// staleLockAge is the age at which a lock file is assumed to be left over from a killed process. git holds a lock only
+	// for one small write. The age is shorter than the time a standby needs to replace a killed leader.
+	staleLockAge = 10 * time.Second
 )
 
-// update compares and swaps one ref under git's own lock file, so it excludes other processes
-// of ours and the git program alike. The lock file becomes the ref in one rename, so that no reader and no
-// crash sees half of it.
-func (s localReceive) update(cmd *packp.Command) error {
-	if s.checkedOut(cmd.Name) {
+// updateRef compares and swaps one ref under git's own lock file, which excludes both git and other Quorate processes. The
+// lock file is renamed to the ref, so the update is atomic for readers and across crashes.
+func (s localReceive) updateRef(cmd *packp.Command) error {
+	if s.isCheckedOut(cmd.Name) {
 		return errors.New("refusing to update the checked-out branch")
 	}
 	files := s.store.Filesystem()
 	name := cmd.Name.String()
 	lock := name + lockSuffix
-	if info, err := files.Stat(lock); err == nil && time.Since(info.ModTime()) > staleLock {
+	if info, err := files.Stat(lock); err == nil && time.Since(info.ModTime()) > staleLockAge {
 		if err := files.Remove(lock); err != nil {
 			return err
 		}
@@ -217,7 +227,7 @@ func (s localReceive) update(cmd *packp.Command) error {
 		return fmt.Errorf("lock %s: %w", name, err)
 	}
 	_, err = f.Write([]byte(cmd.New.String() + "\n"))
-	if err = errors.Join(err, f.Close(), s.stands(cmd.Name, cmd.Old)); err == nil {
+	if err = errors.Join(err, f.Close(), s.checkRefUnchanged(cmd.Name, cmd.Old)); err == nil {
 		err = files.Rename(lock, name)
 	}
 	if err != nil {
@@ -226,24 +236,28 @@ func (s localReceive) update(cmd *packp.Command) error {
 	return nil
 }
 
-// stands is an error if a ref is not where the caller saw it; zero is where there is none.
-func (s localReceive) stands(name plumbing.ReferenceName, seen plumbing.Hash) error {
+// checkRefUnchanged returns an error unless the ref is at expected. A zero hash means that the ref must not exist.
+func (s localReceive) checkRefUnchanged(name plumbing.ReferenceName, expected plumbing.Hash) error {
 	ref, err := s.store.Reference(name)
 	if errors.Is(err, plumbing.ErrReferenceNotFound) {
 		ref = plumbing.NewHashReference(name, plumbing.ZeroHash)
 		err = nil
 	}
-	if err == nil && ref.Hash() != seen {
+	if err == nil && ref.Hash() != expected {
 		err = errors.New("the ref has moved")
 	}
 	return err
 }
 
-// checkedOut protects a working copy: its files would not follow the branch.
-func (s localReceive) checkedOut(name plumbing.ReferenceName) bool {
+// isCheckedOut reports whether name is the current branch of a working copy, whose files would not follow a push. It is also
+// true if that cannot be determined.
+func (s localReceive) isCheckedOut(name plumbing.ReferenceName) bool {
 	cfg, err := s.store.Config()
-	if err != nil || cfg.Core.IsBare {
-		return err != nil
+	if err != nil {
+		return true
+	}
+	if cfg.Core.IsBare {
+		return false
 	}
 	head, err := s.store.Reference(plumbing.HEAD)
 	return err != nil || head.Target() == name

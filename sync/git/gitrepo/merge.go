@@ -22,13 +22,13 @@ const (
 	maxMergeDepth, maxMergeObjects = 100, 5000
 )
 
-// A MergeResult is what merging a pull request would make of its base branch.
+// A MergeResult is the result of a trial merge of a pull request into its base branch.
 type MergeResult struct {
 	// Commit has the merged files. It exists only in the mirror, unless it is the head itself.
 	Commit string
 	// Conflicts are the paths that could not be merged, sorted. Commit has them as the head does.
 	Conflicts []string
-	// Landed says that base contains head already.
+	// Landed is true if base already contains head.
 	Landed bool
 }
 
@@ -42,7 +42,7 @@ func (r *Repo) Merge(base, head string) (MergeResult, error) {
 	if ancestor == base {
 		return MergeResult{Commit: head, Landed: base == head}, nil
 	}
-	return reading(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
+	return withMirror(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
 		var roots [3]version
 		for i, hash := range []string{ancestor, base, head} {
 			c, err := object.GetCommit(r.store, plumbing.NewHash(hash))
@@ -51,7 +51,7 @@ func (r *Repo) Merge(base, head string) (MergeResult, error) {
 			}
 			roots[i] = version{c.TreeHash, filemode.Dir}
 		}
-		m := merger{comparison: comparison{r.store, maxCompared}, limits: r.cfg.Limits, deadline: time.Now().Add(mergeTimeout)}
+		m := merger{treeDiffer: treeDiffer{r.store, maxCompared}, limits: r.cfg.Limits, deadline: time.Now().Add(mergeTimeout)}
 		root, err := m.mergeEntry(roots[0], roots[1], roots[2], "", 0)
 		if err == nil && root.hash.IsZero() {
 			root.hash, err = m.writeObject(&object.Tree{})
@@ -71,7 +71,7 @@ func (r *Repo) Merge(base, head string) (MergeResult, error) {
 
 // merger is one three-way merge of trees. It opens only the folders and files that both sides changed.
 type merger struct {
-	comparison
+	treeDiffer
 	limits   Limits
 	deadline time.Time
 
@@ -80,7 +80,7 @@ type merger struct {
 	conflicts []string
 }
 
-// pickChanged returns the side that differs from the ancestor. It is false if both do, in different ways.
+// pickChanged returns the side that differs from the ancestor. It returns false if both sides changed in different ways.
 func pickChanged[T comparable](ancestor, base, head T) (T, bool) {
 	if head == ancestor {
 		return base, true
@@ -88,31 +88,34 @@ func pickChanged[T comparable](ancestor, base, head T) (T, bool) {
 	return head, base == ancestor || base == head
 }
 
-// mergeEntry returns the zero version if the merge has nothing at the path.
-func (m *merger) mergeEntry(ancestor, base, head version, at string, depth int) (version, error) {
+// mergeEntry merges one file or folder. It returns the zero version if the result has nothing at that path. A conflict is
+// recorded and resolved in favor of head.
+func (m *merger) mergeEntry(ancestor, base, head version, entryPath string, depth int) (version, error) {
 	if v, ok := pickChanged(ancestor, base, head); ok {
 		return v, nil
 	}
 	if depth > maxMergeDepth || time.Now().After(m.deadline) {
 		return version{}, fmt.Errorf("%w: too much to merge; rebase the pull request", ErrTooLarge)
 	}
-	if base.file() == (version{}) && head.file() == (version{}) {
-		return m.mergeFolder([3]plumbing.Hash{ancestor.folder(), base.folder(), head.folder()}, at, depth)
+	if base.asFile() == (version{}) && head.asFile() == (version{}) {
+		return m.mergeFolder([3]plumbing.Hash{ancestor.asFolder(), base.asFolder(), head.asFolder()}, entryPath, depth)
 	}
 	merged, ok, err := m.mergeFile(ancestor, base, head)
 	if ok || err != nil {
 		return merged, err
 	}
-	m.conflicts = append(m.conflicts, at)
+	m.conflicts = append(m.conflicts, entryPath)
 	return head, nil
 }
 
-func (m *merger) mergeFolder(trees [3]plumbing.Hash, at string, depth int) (version, error) {
+// mergeFolder merges the trees of ancestor, base and head, given in that order. It returns the zero version for an empty
+// result.
+func (m *merger) mergeFolder(trees [3]plumbing.Hash, dir string, depth int) (version, error) {
 	var sides [3]map[string]version
 	names := map[string]version{}
 	for i, tree := range trees {
 		var err error
-		if sides[i], err = m.entries(tree); err != nil {
+		if sides[i], err = m.readEntries(tree); err != nil {
 			return version{}, err
 		}
 		maps.Copy(names, sides[i])
@@ -120,10 +123,10 @@ func (m *merger) mergeFolder(trees [3]plumbing.Hash, at string, depth int) (vers
 	var entries []object.TreeEntry
 	for name := range names {
 		shown := name
-		if !plainName(name) || len(name) > 255 {
-			shown = quoted(name)
+		if !isSafeName(name) || len(name) > 255 {
+			shown = quoteName(name)
 		}
-		v, err := m.mergeEntry(sides[0][name], sides[1][name], sides[2][name], path.Join(at, shown), depth+1)
+		v, err := m.mergeEntry(sides[0][name], sides[1][name], sides[2][name], path.Join(dir, shown), depth+1)
 		if err != nil {
 			return version{}, err
 		}
@@ -139,10 +142,10 @@ func (m *merger) mergeFolder(trees [3]plumbing.Hash, at string, depth int) (vers
 	return version{hash, filemode.Dir}, err
 }
 
-// mergeFile is false for a conflict.
+// mergeFile merges a file that both sides changed, line by line. ok is false for a conflict.
 func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok bool, err error) {
 	sides := []version{ancestor, base, head}
-	if slices.ContainsFunc(sides, func(v version) bool { return v.mode != filemode.Regular && v.mode != filemode.Executable }) {
+	if slices.ContainsFunc(sides, func(v version) bool { return !isRegularMode(v.mode) }) {
 		return version{}, false, nil
 	}
 	merged.mode, _ = pickChanged(ancestor.mode, base.mode, head.mode) // there are only two modes
@@ -159,7 +162,7 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 			return version{}, false, err
 		}
 		texts[i] = string(data)
-		m.bytesRead = m.bytesRead + int64(len(data))
+		m.bytesRead += int64(len(data))
 	}
 	text, ok := mergeLines(texts[0], texts[1], texts[2], m.deadline)
 	if !ok {
@@ -167,7 +170,7 @@ func (m *merger) mergeFile(ancestor, base, head version) (merged version, ok boo
 	}
 	blob := &plumbing.MemoryObject{}
 	blob.SetType(plumbing.BlobObject)
-	_, _ = blob.Write([]byte(text)) // into memory
+	_, _ = blob.Write([]byte(text)) // writing to memory cannot fail
 	merged.hash, err = m.writeEncoded(blob)
 	return merged, true, err
 }

@@ -18,8 +18,8 @@ type hunk struct {
 	text       string
 }
 
-// mergeLines applies the changes of both sides to their ancestor. As in Git, different changes conflict unless an unchanged
-// line separates them; it is false then.
+// mergeLines applies the changes of both sides to their ancestor. It returns false for a conflict or too many lines. As in
+// Git, different changes conflict unless an unchanged line separates them.
 func mergeLines(ancestor, base, head string, deadline time.Time) (string, bool) {
 	if max(strings.Count(ancestor, "\n"), strings.Count(base, "\n"), strings.Count(head, "\n")) > maxMergeLines {
 		return "", false
@@ -38,23 +38,24 @@ func mergeLines(ancestor, base, head string, deadline time.Time) (string, bool) 
 	return merged.String() + ancestor[done:], true
 }
 
-// diffLines returns larger hunks than necessary once the deadline has passed.
+// diffLines returns the hunks that turn from into to. After the deadline they may be larger than necessary.
 func diffLines(from, to string, deadline time.Time) []hunk {
 	var hunks []hunk
-	at := 0
+	offset := 0
 	for _, d := range diff.DoWithTimeout(from, to, max(time.Until(deadline), time.Millisecond)) {
 		if d.Type == diffmatchpatch.DiffEqual {
-			at += len(d.Text)
+			offset += len(d.Text)
 			continue
 		}
-		if len(hunks) == 0 || hunks[len(hunks)-1].end != at {
-			hunks = append(hunks, hunk{start: at, end: at})
+		if len(hunks) == 0 || hunks[len(hunks)-1].end != offset {
+			hunks = append(hunks, hunk{start: offset, end: offset})
 		}
-		if last := &hunks[len(hunks)-1]; d.Type == diffmatchpatch.DiffInsert {
+		last := &hunks[len(hunks)-1]
+		if d.Type == diffmatchpatch.DiffInsert {
 			last.text += d.Text
 		} else {
-			at += len(d.Text)
-			last.end = at
+			offset += len(d.Text)
+			last.end = offset
 		}
 	}
 	return hunks

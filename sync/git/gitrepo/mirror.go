@@ -19,44 +19,44 @@ import (
 )
 
 const (
-	// objectCache bounds the memory one mirror keeps for decoded objects.
-	objectCache = 16 * cache.MiByte
+	// objectCacheBytes bounds the memory that one mirror uses for decoded objects.
+	objectCacheBytes = 16 * cache.MiByte
 	// maxPacks is how many fetches a mirror collects before it is cloned anew: every fetch adds
 	// a pack, go-git cannot repack in place, and an object lookup asks each pack in turn.
 	maxPacks = 200
 )
 
-// mirrorDir names the mirror after the repository, so that two repositories never share one and
-// a person can tell them apart. The branch is part of the name because its head is remembered.
+// mirrorDir returns the mirror's path: the repository's name, for humans, and a hash of the URL and the followed ref. The ref
+// is included because the mirror remembers its last head.
 func mirrorDir(cfg Config) string {
-	follows := cmp.Or(cfg.Branch, "\x00"+cfg.Follows()) // no branch is called so
-	sum := sha256.Sum256([]byte(redact(cfg.URL) + "\x00" + follows))
-	base := strings.TrimSuffix(filepath.Base(redact(cfg.URL)), ".git")
-	return filepath.Join(cfg.Dir, odd.ReplaceAllString(base, "-")+"-"+hex.EncodeToString(sum[:6])+".git")
+	follows := cmp.Or(cfg.Branch, "\x00"+cfg.Follows()) // the NUL byte keeps tags and commits apart from branch names
+	sum := sha256.Sum256([]byte(redactURL(cfg.URL) + "\x00" + follows))
+	base := strings.TrimSuffix(filepath.Base(redactURL(cfg.URL)), ".git")
+	return filepath.Join(cfg.Dir, unsafeFileNameChars.ReplaceAllString(base, "-")+"-"+hex.EncodeToString(sum[:6])+".git")
 }
 
-// odd is what is not harmless in a file name anywhere.
-var odd = regexp.MustCompile(`[^a-zA-Z0-9_-]`)
+// unsafeFileNameChars matches characters that are not safe in a file name on every platform.
+var unsafeFileNameChars = regexp.MustCompile(`[^a-zA-Z0-9_-]`)
 
 // openMirror reuses what an earlier process left, or starts with an empty mirror.
 func (r *Repo) openMirror() error {
-	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCache))
+	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCacheBytes))
 	if _, err := git.Open(store, nil); err != nil {
-		return r.renewMirror()
+		return r.recreateMirror()
 	}
 	r.store = store
 	return nil
 }
 
-// renewMirror deletes the mirror, the one folder that is ours to delete, and starts an empty one.
-func (r *Repo) renewMirror() error {
+// recreateMirror replaces the mirror with an empty one. It deletes only the mirror's own folder.
+func (r *Repo) recreateMirror() error {
 	if r.store != nil {
-		r.before = r.known()
+		r.lastHead = r.lastKnownHead()
 	}
 	if err := os.RemoveAll(r.dir); err != nil {
 		return err
 	}
-	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCache))
+	store := filesystem.NewStorage(osfs.New(r.dir), cache.NewObjectLRU(objectCacheBytes))
 	if _, err := git.Init(store, nil); err != nil {
 		return err
 	}
@@ -66,41 +66,42 @@ func (r *Repo) renewMirror() error {
 	return nil
 }
 
-// repair renews a mirror that turned out to be damaged, or was deleted.
-func (r *Repo) repair() error {
-	if !r.corrupt && !r.deleted() {
+// repairMirror recreates the mirror if it is damaged or was deleted.
+func (r *Repo) repairMirror() error {
+	if !r.corrupt && !r.isMirrorDeleted() {
 		return nil
 	}
-	return r.renewMirror()
+	return r.recreateMirror()
 }
 
-// deleted reports that the mirror is gone from the disk; go-git's caches would hide that for a while.
-func (r *Repo) deleted() bool {
+// isMirrorDeleted reports whether the mirror is gone from the disk. go-git's caches would hide that for a while.
+func (r *Repo) isMirrorDeleted() bool {
 	_, err := os.Stat(filepath.Join(r.dir, "HEAD"))
 	return err != nil
 }
 
-// remote keeps the address out of the mirror's config file: it may hold a password.
-func (r *Repo) remote(limits Limits) *git.Remote {
-	return git.NewRemote(bounded{r.store, limits}, &gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}})
+// newRemote returns an in-memory remote. The URL may contain a password, so it is not written to the mirror's config file.
+func (r *Repo) newRemote(limits Limits) *git.Remote {
+	return git.NewRemote(limitedStorage{r.store, limits}, &gitconfig.RemoteConfig{Name: git.DefaultRemoteName, URLs: []string{r.cfg.URL}})
 }
 
-// known is the head as of the last fetch, zero if there was none. It outlives the mirror, so that
-// a rewrite is noticed even if the mirror broke in between.
-func (r *Repo) known() plumbing.Hash {
-	if h := r.local(r.tracking()); !h.IsZero() {
+// lastKnownHead returns the head as of the last fetch, or zero if there was none. It survives the loss of the mirror, so that
+// a force-push is still detected.
+func (r *Repo) lastKnownHead() plumbing.Hash {
+	if h := r.localRef(r.trackingRef()); !h.IsZero() {
 		return h
 	}
-	return r.before
+	return r.lastHead
 }
 
-// readable says whether the mirror can still give back the head it knows.
-func (r *Repo) readable() bool {
-	h := r.local(r.tracking())
+// isHeadReadable reports whether the tracked commit and its root tree can be read from the mirror. It is true if nothing has
+// been fetched yet.
+func (r *Repo) isHeadReadable() bool {
+	h := r.localRef(r.trackingRef())
 	if h.IsZero() {
 		return true
 	}
-	c, err := r.commitOf(h)
+	c, err := r.resolveCommit(h)
 	if err != nil {
 		return false
 	}
@@ -108,8 +109,9 @@ func (r *Repo) readable() bool {
 	return err == nil
 }
 
-// local reads a ref of the mirror. An unreadable ref counts as absent: it is fetched again.
-func (r *Repo) local(name plumbing.ReferenceName) plumbing.Hash {
+// localRef returns the hash of a ref in the mirror. It returns zero for a missing or unreadable ref, which is then fetched
+// again.
+func (r *Repo) localRef(name plumbing.ReferenceName) plumbing.Hash {
 	ref, err := r.store.Reference(name)
 	if err != nil {
 		return plumbing.ZeroHash
@@ -117,8 +119,8 @@ func (r *Repo) local(name plumbing.ReferenceName) plumbing.Hash {
 	return ref.Hash()
 }
 
-// renewIfScattered starts over when the mirror has collected too many packs.
-func (r *Repo) renewIfScattered() error {
+// recreateIfTooManyPacks recreates the mirror once it has maxPacks pack files.
+func (r *Repo) recreateIfTooManyPacks() error {
 	packs, err := r.store.ObjectPacks()
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return ErrCorrupt
@@ -126,5 +128,5 @@ func (r *Repo) renewIfScattered() error {
 	if len(packs) < maxPacks {
 		return nil
 	}
-	return r.renewMirror()
+	return r.recreateMirror()
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/go-git/go-git/v5/storage/transactional"
 )
 
-// noteAttempts is how many pushes are tried before a busy ref is given up.
+// noteAttempts is how often a push is tried while other writers keep moving the ref.
 const noteAttempts = 8
 
 // NoteEdit maps the present text of a note ("" if there is none) to its new text. It may be
@@ -26,10 +26,9 @@ func (r *Repo) EditNote(ctx context.Context, ref, commit string, edit NoteEdit) 
 	return r.WriteNotes(ctx, ref, func(n *Notes) error { return n.EditNote(commit, edit) })
 }
 
-// WriteNotes changes a notes ref of the remote in one commit. Writers do not lose each other's
-// work: a push is accepted only on top of the notes it was made from, and is made again from the
-// newer ones otherwise, so the change may be asked for several times. Its errors wrap one of the
-// Err… sentinels where the remote is at fault.
+// WriteNotes applies change to a notes ref of the remote, in one commit. The remote accepts the push only if the ref has not
+// moved. Otherwise change is called again on the newer notes, so concurrent writers lose nothing. Failures of the remote wrap
+// one of this package's Err… values.
 func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -42,7 +41,7 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 		switch {
 		case err == nil:
 			return nil
-		case !errors.Is(err, errRaced) || attempt == noteAttempts:
+		case !errors.Is(err, errConcurrentUpdate) || attempt == noteAttempts:
 			r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
 			return fmt.Errorf("write %s of %s: %w", ref, r, err)
 		}
@@ -57,8 +56,8 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if r.deleted() { // a merely damaged mirror is left to the next poll
-		if err := r.renewMirror(); err != nil {
+	if r.isMirrorDeleted() { // a merely damaged mirror is left to the next poll
+		if err := r.recreateMirror(); err != nil {
 			return err
 		}
 	}
@@ -66,13 +65,13 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 	if err != nil {
 		return err
 	}
-	defer push.session.Close()                 // the report has been read by then: a failing goodbye changes nothing
-	base := push.adv.References[name.String()] // zero if the remote has no such ref
+	defer push.session.Close()                        // the push's result is known by then, so a close error does not matter
+	base := push.advertised.References[name.String()] // zero if the remote has no such ref
 	if err := r.fetchNotes(ctx, name, base); err != nil {
 		return err
 	}
 	fresh := memory.NewStorage()
-	staged := transactional.NewObjectStorage(r.store, fresh) // what is new is worth keeping only if the push succeeds
+	staged := transactional.NewObjectStorage(r.store, fresh) // new objects reach the mirror only if the push succeeds
 	notes, err := notesAt(staged, base)
 	if err != nil {
 		return err
@@ -81,7 +80,7 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 	if err := change(notes); err != nil || notes.root == before {
 		return err
 	}
-	next, err := notes.commit(base)
+	next, err := notes.writeCommit(base)
 	if err != nil {
 		return err
 	}
@@ -90,10 +89,10 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 		return err
 	}
 	objects = append(objects, next)
-	if err := push.swap(ctx, name, base, next, staged, objects); err != nil {
+	if err := push.compareAndSwapRef(ctx, name, base, next, staged, objects); err != nil {
 		return err
 	}
-	// The remote has the notes: a failure here costs the next edit a fetch, and nothing else.
+	// The push succeeded. If updating the mirror fails, the next edit only has to fetch.
 	for _, hash := range objects {
 		if _, err := r.store.SetEncodedObject(fresh.Objects[hash]); err != nil {
 			return nil
@@ -103,15 +102,15 @@ func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, 
 	return nil
 }
 
-// listNewObjects lists those of fresh that an object leads to, itself last. Each edit of a batch leaves trees and notes behind
-// that the next one replaces.
+// listNewObjects returns the objects in fresh that are reachable from hash, with hash last. This leaves out the intermediate
+// trees and notes that a batch of edits creates.
 func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbing.Hash, err error) {
 	if fresh.Objects[hash] == nil {
 		return nil, nil
 	}
 	var entries []object.TreeEntry
 	if fresh.Trees[hash] != nil {
-		if entries, err = entriesOf(fresh, hash); err != nil {
+		if entries, err = readTree(fresh, hash); err != nil {
 			return nil, err
 		}
 	}
@@ -125,25 +124,27 @@ func listNewObjects(fresh *memory.Storage, hash plumbing.Hash) (objects []plumbi
 	return append(objects, hash), nil
 }
 
-func (n *Notes) commit(parent plumbing.Hash) (plumbing.Hash, error) {
+// writeCommit stores a commit of the current notes tree. parent is zero for the first commit of the ref.
+func (n *Notes) writeCommit(parent plumbing.Hash) (plumbing.Hash, error) {
 	by := object.Signature{Name: committerName, Email: committerEmail, When: time.Now()}
 	c := &object.Commit{Author: by, Committer: by, TreeHash: n.root, Message: "Notes added by Quorate\n"}
 	if !parent.IsZero() {
 		c.ParentHashes = []plumbing.Hash{parent}
 	}
-	return n.add(c)
+	return n.writeObject(c)
 }
 
-// fetchNotes makes sure that the mirror holds the notes the edit starts from.
+// fetchNotes fetches a notes ref unless the mirror already has it at base. It returns errConcurrentUpdate if the remote ref
+// has moved away from base.
 func (r *Repo) fetchNotes(ctx context.Context, name plumbing.ReferenceName, base plumbing.Hash) error {
-	if base.IsZero() || (r.local(name) == base && r.store.HasEncodedObject(base) == nil) {
+	if base.IsZero() || (r.localRef(name) == base && r.store.HasEncodedObject(base) == nil) {
 		return nil
 	}
 	if err := r.fetch(ctx, gitconfig.RefSpec("+"+name.String()+":"+name.String())); err != nil {
 		return err
 	}
-	if r.local(name) != base {
-		return errRaced
+	if r.localRef(name) != base {
+		return errConcurrentUpdate
 	}
 	return nil
 }

@@ -200,7 +200,7 @@ func TestARefLockedByGitIsNotWritten(t *testing.T) {
 	if err := r.EditNote(t.Context(), notesRef, hash, edit); err == nil || !strings.Contains(err.Error(), "lock refs/notes/quorate") {
 		t.Errorf("error = %v", err)
 	}
-	old := time.Now().Add(-2 * staleLock)
+	old := time.Now().Add(-2 * staleLockAge)
 	if err := os.Chtimes(lock, old, old); err != nil {
 		t.Fatal(err)
 	}

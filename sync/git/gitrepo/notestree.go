@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	maxNote      = 1 << 20 // bytes of one note we are willing to read
-	maxNotesFile = 4 << 20 // bytes of one file beside the notes
+	maxNoteBytes      = 1 << 20 // size limit for reading one note
+	maxNotesFileBytes = 4 << 20 // size limit for reading any other file of a notes ref
 )
 
-// Notes is a notes ref at one moment: the notes of commits, and files beside them, which git keeps
-// when it writes notes and does not show. It may be changed only while WriteNotes says so.
+// Notes is a snapshot of a notes ref. Besides the notes of commits, the ref can contain ordinary files, which git preserves
+// but does not show. A Notes may be modified only inside a [Repo.WriteNotes] callback.
 type Notes struct {
 	store storer.EncodedObjectStorer
 	root  plumbing.Hash
 }
 
-// notesAt are the notes at a commit of a notes ref; none if it is zero.
+// notesAt returns the notes at the commit base of a notes ref. They are empty if base is zero.
 func notesAt(store storer.EncodedObjectStorer, base plumbing.Hash) (*Notes, error) {
 	if base.IsZero() {
 		return &Notes{store: store}, nil
@@ -38,36 +38,37 @@ func notesAt(store storer.EncodedObjectStorer, base plumbing.Hash) (*Notes, erro
 	return &Notes{store, c.TreeHash}, nil
 }
 
-// Note is the note of a commit, "" if there is none.
+// Note returns the note of a commit, or "" if there is none.
 func (n *Notes) Note(commit string) (string, error) {
-	_, text, err := n.note(commit)
+	_, text, err := n.findNote(commit)
 	return text, err
 }
 
-// note also tells where it is, or belongs: git spreads many notes over folders of two hex digits.
-func (n *Notes) note(commit string) (at []string, text string, err error) {
+// findNote returns the path and text of a commit's note. If there is no note, the path is where it belongs. When there are
+// many notes, git spreads them over fan-out folders named after two hex digits of the hash.
+func (n *Notes) findNote(commit string) (notePath []string, text string, err error) {
 	tree := n.root
 	for {
-		entries, err := entriesOf(n.store, tree)
+		entries, err := readTree(n.store, tree)
 		if err != nil {
 			return nil, "", err
 		}
-		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return holdsNote(e, commit) })
+		i := slices.IndexFunc(entries, func(e object.TreeEntry) bool { return leadsToNote(e, commit) })
 		if i < 0 {
-			return append(at, commit), "", nil
+			return append(notePath, commit), "", nil
 		}
 		if entries[i].Mode != filemode.Dir {
-			data, err := readObject(n.store, plumbing.BlobObject, entries[i].Hash, maxNote)
-			return append(at, commit), string(data), err
+			data, err := readObject(n.store, plumbing.BlobObject, entries[i].Hash, maxNoteBytes)
+			return append(notePath, commit), string(data), err
 		}
-		at = append(at, commit[:2])
+		notePath = append(notePath, commit[:2])
 		tree = entries[i].Hash
 		commit = commit[2:]
 	}
 }
 
-// holdsNote says that the entry is the note itself or the folder it belongs into.
-func holdsNote(e object.TreeEntry, key string) bool {
+// leadsToNote reports whether e is the note for key, or the fan-out folder for key.
+func leadsToNote(e object.TreeEntry, key string) bool {
 	if e.Mode == filemode.Dir {
 		return len(key) > 2 && e.Name == key[:2]
 	}
@@ -76,13 +77,14 @@ func holdsNote(e object.TreeEntry, key string) bool {
 
 // Annotated lists the commits that have a note, sorted.
 func (n *Notes) Annotated() ([]string, error) {
-	commits, err := n.annotated(n.root, "")
+	commits, err := n.listAnnotated(n.root, "")
 	slices.Sort(commits)
 	return commits, err
 }
 
-func (n *Notes) annotated(tree plumbing.Hash, prefix string) ([]string, error) {
-	entries, err := entriesOf(n.store, tree)
+// listAnnotated returns the commits that have a note in tree. prefix is the joined names of the fan-out folders above it.
+func (n *Notes) listAnnotated(tree plumbing.Hash, prefix string) ([]string, error) {
+	entries, err := readTree(n.store, tree)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +92,7 @@ func (n *Notes) annotated(tree plumbing.Hash, prefix string) ([]string, error) {
 	for _, e := range entries {
 		switch name := prefix + e.Name; {
 		case e.Mode == filemode.Dir && len(e.Name) == 2:
-			below, err := n.annotated(e.Hash, name)
+			below, err := n.listAnnotated(e.Hash, name)
 			if err != nil {
 				return nil, err
 			}
@@ -107,23 +109,23 @@ func (n *Notes) EditNote(commit string, edit NoteEdit) error {
 	if !plumbing.IsHash(commit) {
 		return fmt.Errorf("%q is no commit hash", commit)
 	}
-	at, old, err := n.note(commit)
+	at, old, err := n.findNote(commit)
 	if err != nil {
 		return err
 	}
 	if next := edit(old); next != old {
-		n.root, err = n.put(n.root, at, []byte(next))
+		n.root, err = n.writeFile(n.root, at, []byte(next))
 	}
 	return err
 }
 
-// Names lists what is in a folder beside the notes, sorted; nothing if there is no such folder.
+// Names returns the sorted names in a folder of the notes ref, or nothing if the folder does not exist.
 func (n *Notes) Names(dir string) ([]string, error) {
-	tree, err := folderAt(n.store, n.root, dir)
+	tree, err := findFolder(n.store, n.root, dir)
 	if err != nil {
 		return nil, err
 	}
-	entries, err := entriesOf(n.store, tree)
+	entries, err := readTree(n.store, tree)
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name)
@@ -132,34 +134,34 @@ func (n *Notes) Names(dir string) ([]string, error) {
 	return names, err
 }
 
-// Read is a file beside the notes; fs.ErrNotExist if there is none, ErrTooLarge beyond 4 MiB.
+// Read returns a file of the notes ref. It returns fs.ErrNotExist if there is none, and ErrTooLarge above 4 MiB.
 func (n *Notes) Read(path string) ([]byte, error) {
-	e, err := find(n.store, n.root, path)
+	e, err := findTreeEntry(n.store, n.root, path)
 	if errors.Is(err, ErrPathMissing) || err == nil && !e.Mode.IsFile() {
 		return nil, fmt.Errorf("%s beside the notes: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return readObject(n.store, plumbing.BlobObject, e.Hash, maxNotesFile)
+	return readObject(n.store, plumbing.BlobObject, e.Hash, maxNotesFileBytes)
 }
 
-// Put writes a file beside the notes. The first folder of its path must not look like the folders
-// in which git spreads notes, which have names of two letters.
+// Put writes a file to the notes ref. The path must start with a folder whose name is longer than two characters, so that git
+// does not mistake it for a fan-out folder of notes.
 func (n *Notes) Put(path string, data []byte) (err error) {
 	names := strings.Split(path, "/")
-	if len(names) < 2 || len(names[0]) <= 2 || slices.ContainsFunc(names, func(s string) bool { return !plainName(s) }) {
+	if len(names) < 2 || len(names[0]) <= 2 || slices.ContainsFunc(names, func(s string) bool { return !isSafeName(s) }) {
 		return fmt.Errorf("%q cannot be a file beside notes", path)
 	}
-	if n.root, err = n.put(n.root, names, data); err != nil {
+	if n.root, err = n.writeFile(n.root, names, data); err != nil {
 		return fmt.Errorf("write %s beside the notes: %w", path, err)
 	}
 	return nil
 }
 
-// put is the tree with a file in it.
-func (n *Notes) put(tree plumbing.Hash, names []string, data []byte) (plumbing.Hash, error) {
-	entries, err := entriesOf(n.store, tree)
+// writeFile stores a copy of tree in which the path names has the content data, and returns the copy's hash.
+func (n *Notes) writeFile(tree plumbing.Hash, names []string, data []byte) (plumbing.Hash, error) {
+	entries, err := readTree(n.store, tree)
 	if err != nil {
 		return tree, err
 	}
@@ -172,7 +174,7 @@ func (n *Notes) put(tree plumbing.Hash, names []string, data []byte) (plumbing.H
 	if len(names) == 1 {
 		blob := &plumbing.MemoryObject{}
 		blob.SetType(plumbing.BlobObject)
-		_, _ = blob.Write(data) // into memory
+		_, _ = blob.Write(data) // writing to memory cannot fail
 		if entry.Mode != filemode.Executable {
 			entry.Mode = filemode.Regular
 		}
@@ -182,16 +184,16 @@ func (n *Notes) put(tree plumbing.Hash, names []string, data []byte) (plumbing.H
 			entry.Hash = plumbing.ZeroHash
 		}
 		entry.Mode = filemode.Dir
-		entry.Hash, err = n.put(entry.Hash, names[1:], data)
+		entry.Hash, err = n.writeFile(entry.Hash, names[1:], data)
 	}
 	if err != nil {
 		return tree, err
 	}
 	sort.Sort(object.TreeEntrySorter(entries))
-	return n.add(&object.Tree{Entries: entries})
+	return n.writeObject(&object.Tree{Entries: entries})
 }
 
-func (n *Notes) add(o object.Object) (plumbing.Hash, error) {
+func (n *Notes) writeObject(o object.Object) (plumbing.Hash, error) {
 	encoded := &plumbing.MemoryObject{}
 	if err := o.Encode(encoded); err != nil {
 		return plumbing.ZeroHash, err

@@ -11,15 +11,15 @@ import (
 	"github.com/go-git/go-git/v5/storage/filesystem"
 )
 
-// bounded is the mirror's store with limits to what one fetch may bring: what go-git takes in, it takes in
-// whole, one object at a time, and a megabyte of zeros compresses to a kilobyte.
-type bounded struct {
+// limitedStorage is the mirror's storage with limits on each fetch. go-git loads every object completely into memory, and a
+// megabyte of zeros compresses to a kilobyte.
+type limitedStorage struct {
 	*filesystem.Storage
 	limits Limits
 }
 
-// PackfileWriter is where go-git writes what it fetches.
-func (b bounded) PackfileWriter() (io.WriteCloser, error) {
+// PackfileWriter returns the writer for a fetched pack. The pack is checked and imported when the writer is closed.
+func (b limitedStorage) PackfileWriter() (io.WriteCloser, error) {
 	f, err := os.CreateTemp(b.Filesystem().Root(), "incoming-")
 	if err != nil {
 		return nil, err
@@ -27,50 +27,52 @@ func (b bounded) PackfileWriter() (io.WriteCloser, error) {
 	if err := os.Remove(f.Name()); err != nil { // so that a killed process leaves nothing behind
 		return nil, errors.Join(err, f.Close())
 	}
-	return &incoming{b: b, f: f, left: b.limits.PackBytes}, nil
+	return &incomingPack{storage: b, file: f, left: b.limits.PackBytes}, nil
 }
 
-// incoming is a pack that is checked on disk before anything of it is taken in.
-type incoming struct {
-	b      bounded
-	f      *os.File
-	left   int64
-	failed error
+// incomingPack buffers a fetched pack in a temporary file, so that it can be checked before go-git imports it.
+type incomingPack struct {
+	storage  limitedStorage
+	file     *os.File
+	left     int64 // bytes that may still be written
+	writeErr error
 }
 
-func (in *incoming) Write(p []byte) (int, error) {
+func (in *incomingPack) Write(p []byte) (int, error) {
 	if in.left -= int64(len(p)); in.left < 0 {
-		in.failed = fmt.Errorf("%w: a fetch of more than %d bytes", ErrTooLarge, in.b.limits.PackBytes)
-		return 0, in.failed
+		in.writeErr = fmt.Errorf("%w: a fetch of more than %d bytes", ErrTooLarge, in.storage.limits.PackBytes)
+		return 0, in.writeErr
 	}
-	n, err := in.f.Write(p)
-	in.failed = err
+	n, err := in.file.Write(p)
+	in.writeErr = err
 	return n, err
 }
 
-func (in *incoming) Close() error {
-	err := in.failed
-	if err == nil && in.left < in.b.limits.PackBytes {
-		err = in.take()
+func (in *incomingPack) Close() error {
+	err := in.writeErr
+	if err == nil && in.left < in.storage.limits.PackBytes {
+		err = in.checkAndImport()
 	}
-	return errors.Join(err, in.f.Close())
+	return errors.Join(err, in.file.Close())
 }
 
-func (in *incoming) take() error {
-	size := in.b.limits.PackBytes - in.left
-	if err := in.b.limits.inspect(io.NewSectionReader(in.f, 0, size)); err != nil {
+// checkAndImport checks the buffered pack against the limits and then copies it into the mirror.
+func (in *incomingPack) checkAndImport() error {
+	size := in.storage.limits.PackBytes - in.left
+	if err := in.storage.limits.checkPack(io.NewSectionReader(in.file, 0, size)); err != nil {
 		return err
 	}
-	w, err := in.b.Storage.PackfileWriter()
+	w, err := in.storage.Storage.PackfileWriter()
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(w, io.NewSectionReader(in.f, 0, size))
+	_, err = io.Copy(w, io.NewSectionReader(in.file, 0, size))
 	return errors.Join(err, w.Close())
 }
 
-// inspect reads through a pack, keeping nothing of it, and refuses one with too many objects or too large a one.
-func (l Limits) inspect(pack io.Reader) error {
+// checkPack scans a pack without keeping its content. It returns ErrTooLarge if there are too many objects or one is too
+// large.
+func (l Limits) checkPack(pack io.Reader) error {
 	s := packfile.NewScanner(pack)
 	_, count, err := s.Header()
 	if err != nil {
@@ -86,12 +88,12 @@ func (l Limits) inspect(pack io.Reader) error {
 		}
 		size := object.Length
 		if size <= l.ObjectBytes {
-			var beginning delta
-			if _, _, err := s.NextObject(&beginning); err != nil {
+			var header deltaHeader
+			if _, _, err := s.NextObject(&header); err != nil {
 				return err
 			}
 			if object.Type.IsDelta() {
-				size = max(size, beginning.target())
+				size = max(size, header.resultSize())
 			}
 		}
 		if size > l.ObjectBytes {
@@ -101,23 +103,24 @@ func (l Limits) inspect(pack io.Reader) error {
 	return nil
 }
 
-// delta keeps the first bytes of what is written to it, which say how large a delta's result is.
-type delta struct {
+// deltaHeader is a writer that keeps only the first bytes of a delta, which encode the sizes of its base and its result.
+type deltaHeader struct {
 	first [2 * binary.MaxVarintLen64]byte
 	n     int
 }
 
-func (d *delta) Write(p []byte) (int, error) {
+func (d *deltaHeader) Write(p []byte) (int, error) {
 	d.n += copy(d.first[d.n:], p)
 	return len(p), nil
 }
 
-// target is the size of the result. https://git-scm.com/docs/pack-format#_deltified_representation
-func (d *delta) target() int64 {
+// resultSize returns the size of the object that the delta produces. See
+// https://git-scm.com/docs/pack-format#_deltified_representation
+func (d *deltaHeader) resultSize() int64 {
 	_, n := binary.Uvarint(d.first[:d.n])
 	size, m := binary.Uvarint(d.first[max(n, 0):d.n])
 	if n <= 0 || m <= 0 || int64(size) < 0 {
-		return 1 << 62 // not a delta that is safe to apply
+		return 1 << 62 // malformed, so exceed every limit
 	}
 	return int64(size)
 }

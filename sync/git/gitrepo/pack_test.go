@@ -112,13 +112,13 @@ func TestADeltaSaysHowLargeItsResultIs(t *testing.T) {
 		"cut off":       {[]byte{10}, 1 << 62},
 		"beyond counts": {slices.Concat([]byte{10}, slices.Repeat([]byte{0xff}, 9), []byte{1}), 1 << 62},
 	} {
-		var d delta
+		var d deltaHeader
 		for _, b := range c.bytes {
 			if _, err := d.Write([]byte{b}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if got := d.target(); got != c.want {
+		if got := d.resultSize(); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}

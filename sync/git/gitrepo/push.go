@@ -14,44 +14,44 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport/client"
 )
 
-// errRaced says that another writer moved the ref, or may have: check again and retry.
-var errRaced = errors.New("another writer was faster")
+// errConcurrentUpdate means that another writer moved the ref, or may have. The caller should read it again and retry.
+var errConcurrentUpdate = errors.New("another writer was faster")
 
-// pushSession is one conversation with the remote's receive-pack. Remote.Push of go-git walks
-// the whole history to find out what is new; a writer of notes knows what it has just made.
+// pushSession is one session with the remote's receive-pack. It replaces go-git's Remote.Push, which walks the whole history
+// to find new objects. Callers here already know which objects they created.
 type pushSession struct {
-	session transport.ReceivePackSession
-	adv     *packp.AdvRefs
+	session    transport.ReceivePackSession
+	advertised *packp.AdvRefs
 }
 
-// openPush connects and learns where the remote's refs stand. The caller closes the session.
+// openPush connects to the remote and reads its advertised refs. The caller closes the session.
 func (r *Repo) openPush(ctx context.Context) (*pushSession, error) {
-	at := *r.at // go-git writes into it where a redirect leads
+	at := *r.endpoint // a copy: go-git overwrites it with the target of a redirect
 	c, err := client.NewClient(&at)
 	if err != nil {
 		return nil, err
 	}
-	auth, err := r.cfg.Auth.method(ctx, r.at)
+	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return nil, err
 	}
-	s, err := await(ctx, func() (transport.ReceivePackSession, error) {
+	s, err := runCancelable(ctx, func() (transport.ReceivePackSession, error) {
 		return c.NewReceivePackSession(&at, auth)
 	})
 	if err != nil {
-		return nil, classify(ctx, err)
+		return nil, classifyError(ctx, err)
 	}
 	adv, err := s.AdvertisedReferencesContext(ctx)
 	if err != nil {
-		return nil, classify(ctx, errors.Join(err, s.Close()))
+		return nil, classifyError(ctx, errors.Join(err, s.Close()))
 	}
 	return &pushSession{s, adv}, nil
 }
 
-// swap moves a ref from old to next, sending the given objects of the store. The remote refuses if the ref
-// is no longer at old, which is errRaced.
-func (s *pushSession) swap(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {
-	req := packp.NewReferenceUpdateRequestFromCapabilities(s.adv.Capabilities)
+// compareAndSwapRef moves a remote ref from old to next, and sends the given objects of store. It returns errConcurrentUpdate
+// if the remote refuses, as it does when the ref is no longer at old.
+func (s *pushSession) compareAndSwapRef(ctx context.Context, name plumbing.ReferenceName, old, next plumbing.Hash, store storer.EncodedObjectStorer, objects []plumbing.Hash) error {
+	req := packp.NewReferenceUpdateRequestFromCapabilities(s.advertised.Capabilities)
 	req.Commands = []*packp.Command{{Name: name, Old: old, New: next}}
 	pr := encodePack(store, objects)
 	req.Packfile = pr
@@ -59,10 +59,10 @@ func (s *pushSession) swap(ctx context.Context, name plumbing.ReferenceName, old
 	// A refused push leaves the encoder blocked unless its reader goes away.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if report != nil && report.Error() != nil {
-		return fmt.Errorf("%w: %w", errRaced, report.Error())
+		return fmt.Errorf("%w: %w", errConcurrentUpdate, report.Error())
 	}
 	if err != nil {
-		return classify(ctx, err)
+		return classifyError(ctx, err)
 	}
 	return nil
 }

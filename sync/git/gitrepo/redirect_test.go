@@ -83,7 +83,7 @@ func TestAPlaceIsSchemeNameAndPort(t *testing.T) {
 		{"http://git.example.com/a", "https://git.example.com/a", false},
 	} {
 		from, to := httptest.NewRequest(http.MethodGet, c.from, nil), httptest.NewRequest(http.MethodGet, c.to, nil)
-		if err := stay(to, []*http.Request{from}); (err == nil) != c.same {
+		if err := checkRedirect(to, []*http.Request{from}); (err == nil) != c.same {
 			t.Errorf("%s → %s: %v", c.from, c.to, err)
 		}
 	}

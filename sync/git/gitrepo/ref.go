@@ -14,11 +14,11 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// maxTagChain is how many tags of tags are followed; more than one is rare.
+// maxTagChain limits how many nested annotated tags are resolved. More than one is rare.
 const maxTagChain = 5
 
-// followed checks which one thing of the repository is followed, and says main if nothing is named.
-func (cfg Config) followed() (Config, error) {
+// normalize validates the branch, tag and commit, of which at most one may be set. The default is the branch main.
+func (cfg Config) normalize() (Config, error) {
 	named := slices.DeleteFunc([]string{cfg.Branch, cfg.Tag, cfg.Commit}, func(name string) bool { return name == "" })
 	switch len(named) {
 	case 0:
@@ -36,13 +36,13 @@ func (cfg Config) followed() (Config, error) {
 	return cfg, nil
 }
 
-// Check says what is wrong with what is followed, whatever the repository.
+// Check validates the branch, tag or commit without contacting the repository.
 func (cfg Config) Check() error {
-	_, err := cfg.followed()
+	_, err := cfg.normalize()
 	return err
 }
 
-// Follows says what is followed, such as: branch main.
+// Follows describes the followed ref for messages, for example: branch "main".
 func (cfg Config) Follows() string {
 	switch {
 	case cfg.Commit != "":
@@ -53,7 +53,7 @@ func (cfg Config) Follows() string {
 	return fmt.Sprintf("branch %q", cmp.Or(cfg.Branch, "main"))
 }
 
-// Ref is what is followed as hosts call it, such as refs/heads/main; empty for a commit, which does not move.
+// Ref returns the full name of the followed ref, such as refs/heads/main. It is empty for a pinned commit.
 func (cfg Config) Ref() string {
 	if cfg.Commit != "" {
 		return ""
@@ -68,8 +68,8 @@ func (cfg Config) remoteRef() plumbing.ReferenceName {
 	return plumbing.NewBranchReferenceName(cmp.Or(cfg.Branch, "main"))
 }
 
-// tracking is the ref in which the mirror remembers what it saw last.
-func (r *Repo) tracking() plumbing.ReferenceName {
+// trackingRef returns the ref in which the mirror records the last head.
+func (r *Repo) trackingRef() plumbing.ReferenceName {
 	switch {
 	case r.cfg.Commit != "":
 		return plumbing.ReferenceName("refs/pinned/" + strings.ToLower(r.cfg.Commit))
@@ -79,18 +79,18 @@ func (r *Repo) tracking() plumbing.ReferenceName {
 	return plumbing.NewRemoteReferenceName(git.DefaultRemoteName, r.cfg.Branch)
 }
 
-// everything is fetched where a host does not give a commit by its name.
-var everything = []gitconfig.RefSpec{"+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"}
+// allRefSpecs is fetched if the host does not serve a commit by its hash.
+var allRefSpecs = []gitconfig.RefSpec{"+refs/heads/*:refs/remotes/origin/*", "+refs/tags/*:refs/tags/*"}
 
-// pinned brings the commit that is pinned, once: what has a hash for its name never changes.
-func (r *Repo) pinned(ctx context.Context) (plumbing.Hash, error) {
+// fetchPinnedCommit fetches the configured commit, unless the mirror already has it, and returns its hash.
+func (r *Repo) fetchPinnedCommit(ctx context.Context) (plumbing.Hash, error) {
 	want := plumbing.NewHash(r.cfg.Commit) // Open has checked it
-	if r.local(r.tracking()) == want {
+	if r.localRef(r.trackingRef()) == want {
 		return want, nil
 	}
-	err := r.fetch(ctx, gitconfig.RefSpec(want.String()+":"+r.tracking().String()))
-	if errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) { // as hosts refuse what no ref holds
-		err = r.fetch(ctx, everything...)
+	err := r.fetch(ctx, gitconfig.RefSpec(want.String()+":"+r.trackingRef().String()))
+	if errors.Is(err, git.ErrExactSHA1NotSupported) || errors.Is(err, ErrCorrupt) { // hosts refuse commits that no ref contains
+		err = r.fetch(ctx, allRefSpecs...)
 	}
 	if err != nil {
 		return want, err
@@ -98,11 +98,11 @@ func (r *Repo) pinned(ctx context.Context) (plumbing.Hash, error) {
 	if _, err := object.GetCommit(r.store, want); err != nil {
 		return want, ErrCommitMissing
 	}
-	return want, r.store.SetReference(plumbing.NewHashReference(r.tracking(), want))
+	return want, r.store.SetReference(plumbing.NewHashReference(r.trackingRef(), want))
 }
 
-// commitOf is the commit that a ref leads to: a tag may be an object of its own.
-func (r *Repo) commitOf(hash plumbing.Hash) (*object.Commit, error) {
+// resolveCommit returns the commit for a hash, which may be that of an annotated tag.
+func (r *Repo) resolveCommit(hash plumbing.Hash) (*object.Commit, error) {
 	for range maxTagChain {
 		tag, err := object.GetTag(r.store, hash)
 		if err != nil {

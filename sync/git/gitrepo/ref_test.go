@@ -119,7 +119,7 @@ func TestWhatIsFollowedHasAMirrorOfItsOwn(t *testing.T) {
 	hash := plumbing.NewHash("0123456789012345678901234567890123456789").String()
 	for name, cfg := range map[string]Config{"main": {}, "branch": {Branch: "v1"}, "tag": {Tag: "v1"}, "commit": {Commit: hash}} {
 		cfg.URL, cfg.Dir = "/srv/git/clusters", "/state"
-		full, err := cfg.followed()
+		full, err := cfg.normalize()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,11 +1,10 @@
-// Package gitrepo answers one question: which commit does the branch have now, and which manifests are in it?
+// Package gitrepo follows one branch, tag or commit of a Git repository and reads the manifests in its commits.
 //
-// It follows one branch, tag or commit of one repository. It keeps a bare mirror in a cache folder, and reads the
-// manifests of a commit from Git objects. Nothing is checked out: no file name of the repository becomes a path on this
-// host, and no hook or program of the repository runs.
+// It keeps a bare mirror in a cache folder and reads manifests directly from Git objects. Nothing is checked out: no file
+// name of the repository becomes a path on this host, and no hook or program of the repository runs.
 //
-// Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) says which files make up a cluster, and [Repo.EditNote]
-// (notes.go) writes Git notes.
+// Start with [Open] and [Repo.Head]. [Repo.Units] (units.go) groups files into clusters, and [Repo.EditNote] (notes.go)
+// writes Git notes.
 package gitrepo
 
 import (
@@ -32,7 +31,7 @@ const (
 	fetchTimeout = 10 * time.Minute
 )
 
-// Config says what to follow and how: a branch, a tag or one commit, the branch main if none is named.
+// Config names a repository and the branch, tag or commit to follow. If none is set, the branch main is followed.
 type Config struct {
 	URL    string // a path, file://, http(s)://, ssh:// or user@host:path
 	Branch string
@@ -51,41 +50,42 @@ type Commit struct {
 	// Trailers are the lines such as "Signed-off-by: Ann" at the end of the message.
 	Trailers Trailers
 
-	// Previous is the head that the last poll saw, by this process or an earlier one with the same cache folder; empty
-	// if the branch has not moved since.
+	// Previous is the head at the last poll, by this process or an earlier one with the same cache folder. It is empty if the
+	// branch has not moved since.
 	Previous string
-	// Rewritten says that Previous is no ancestor of Hash: the branch was force-pushed.
+	// Rewritten is true if Previous is not an ancestor of Hash, which means that the branch was force-pushed.
 	Rewritten bool
 }
 
 // Repo follows one branch, tag or commit. Its methods may be called from several goroutines and run one at a time.
 type Repo struct {
-	cfg Config
-	at  *transport.Endpoint
-	dir string // of the mirror
+	cfg      Config
+	endpoint *transport.Endpoint
+	dir      string // of the mirror
 
-	mu      sync.Mutex
-	store   *filesystem.Storage
-	before  plumbing.Hash // the last head, for when the mirror has lost it
-	corrupt bool          // a read failed: renew the mirror at the next poll
-	listed  listingCache
-	history historyCache
+	mu       sync.Mutex
+	store    *filesystem.Storage
+	lastHead plumbing.Hash // the last known head; kept here because the mirror may be deleted
+	corrupt  bool          // a read failed: recreate the mirror at the next poll
+	listed   listingCache
+	history  historyCache
 
-	// about is the last answer of [Repo.About]. Every reconcile asks for the head, and must not wait for a fetch or a push.
-	about atomic.Pointer[commitSummary]
+	// lastSummary caches the last result of [Repo.About]. Every reconcile asks about the head, and must not wait for mu while
+	// a fetch or a push is running.
+	lastSummary atomic.Pointer[commitSummary]
 }
 
 // Open prepares the mirror without contacting the remote. A mirror that cannot be opened is
 // replaced by an empty one; an unusable URL, credential or cache folder is an error.
 func Open(cfg Config) (*Repo, error) {
-	cfg, err := cfg.followed()
+	cfg, err := cfg.normalize()
 	if err != nil {
 		return nil, err
 	}
 	cfg.Limits = cfg.Limits.withDefaults()
 	endpoint, err := transport.NewEndpoint(cfg.URL)
 	if err != nil || cfg.URL == "" {
-		return nil, fmt.Errorf("repository %q: not a path or a Git URL", redact(cfg.URL))
+		return nil, fmt.Errorf("repository %q: not a path or a Git URL", redactURL(cfg.URL))
 	}
 	if endpoint.Protocol == "file" {
 		// The same relative path names another repository elsewhere, and needs another mirror.
@@ -93,29 +93,29 @@ func Open(cfg Config) (*Repo, error) {
 			return nil, fmt.Errorf("repository %s: %w", endpoint.Path, err)
 		}
 	}
-	if err := cfg.Auth.fits(endpoint); err != nil {
-		return nil, fmt.Errorf("repository %s: %w", redact(cfg.URL), err)
+	if err := cfg.Auth.validateFor(endpoint); err != nil {
+		return nil, fmt.Errorf("repository %s: %w", redactURL(cfg.URL), err)
 	}
-	r := &Repo{cfg: cfg, at: endpoint, dir: mirrorDir(cfg)}
+	r := &Repo{cfg: cfg, endpoint: endpoint, dir: mirrorDir(cfg)}
 	if err := r.openMirror(); err != nil {
 		return nil, fmt.Errorf("git cache %s: %w", r.dir, err)
 	}
 	return r, nil
 }
 
-// String is the URL without credentials, fit for logs and messages.
-func (r *Repo) String() string { return redact(r.cfg.URL) }
+// String returns the URL without credentials, for logs and messages.
+func (r *Repo) String() string { return redactURL(r.cfg.URL) }
 
-// Head checks the remote, which costs one request, and fetches if the branch or tag moved; a pinned commit costs none
-// once it is here. Its errors wrap one of the Err… sentinels of this package and name the repository.
+// Head polls the remote with one request, fetches if the branch or tag has moved, and returns the current commit. A pinned
+// commit needs no request once it is in the mirror. Errors wrap one of this package's Err… values and name the repository.
 func (r *Repo) Head(ctx context.Context) (Commit, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	commit, err := r.head(ctx)
+	commit, err := r.readHead(ctx)
 	if errors.Is(err, ErrCorrupt) {
-		// Only the cache can be wrong this way, and the remote still has everything.
-		if err = r.renewMirror(); err == nil {
-			commit, err = r.head(ctx)
+		// Only the local mirror is damaged, so clone again.
+		if err = r.recreateMirror(); err == nil {
+			commit, err = r.readHead(ctx)
 		}
 	}
 	if err != nil {
@@ -124,58 +124,60 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 	return commit, nil
 }
 
-func (r *Repo) head(ctx context.Context) (Commit, error) {
-	known := r.known()
-	c, err := r.tip(ctx, r.tracking())
+// readHead updates the tracking ref and compares the new head with the previous one.
+func (r *Repo) readHead(ctx context.Context) (Commit, error) {
+	previous := r.lastKnownHead()
+	c, err := r.updateRef(ctx, r.trackingRef())
 	if err != nil {
 		return Commit{}, err
 	}
-	r.before = c.Hash // the mirror may be deleted before the next poll
-	return r.describe(c, known)
+	r.lastHead = c.Hash // the mirror may be deleted before the next poll
+	return r.describeCommit(c, previous)
 }
 
-// tip is what is followed now, which a ref of the mirror names from then on.
-func (r *Repo) tip(ctx context.Context, into plumbing.ReferenceName) (*object.Commit, error) {
-	if err := r.repair(); err != nil {
+// updateRef points the mirror's ref into at the followed branch or tag, fetching if necessary, and returns the commit. For a
+// pinned commit, into is not used.
+func (r *Repo) updateRef(ctx context.Context, into plumbing.ReferenceName) (*object.Commit, error) {
+	if err := r.repairMirror(); err != nil {
 		return nil, err
 	}
 	if r.cfg.Commit != "" {
-		hash, err := r.pinned(ctx)
+		hash, err := r.fetchPinnedCommit(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return r.commitOf(hash)
+		return r.resolveCommit(hash)
 	}
-	hash, err := r.poll(ctx)
+	hash, err := r.pollRemote(ctx)
 	switch {
 	case err != nil:
 		return nil, err
-	case hash == r.local(into):
-	case r.store.HasEncodedObject(hash) == nil: // it was brought for another ref
+	case hash == r.localRef(into): // up to date
+	case r.store.HasEncodedObject(hash) == nil: // already fetched for another ref
 		err = r.store.SetReference(plumbing.NewHashReference(into, hash))
 	default:
-		err = r.fetch(ctx, gitconfig.RefSpec("+"+r.cfg.remoteRef().String()+":"+into.String())) // forced: a rewrite is followed, and said
+		err = r.fetch(ctx, gitconfig.RefSpec("+"+r.cfg.remoteRef().String()+":"+into.String())) // "+" accepts force-pushes
 	}
 	if err != nil {
 		return nil, err
 	}
-	return r.commitOf(r.local(into)) // which may have moved again since the poll
+	return r.resolveCommit(r.localRef(into)) // the remote ref may have moved again since the poll
 }
 
-// poll asks the remote where the branch stands.
-func (r *Repo) poll(ctx context.Context) (plumbing.Hash, error) {
+// pollRemote returns the hash that the followed branch or tag has on the remote.
+func (r *Repo) pollRemote(ctx context.Context) (plumbing.Hash, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	auth, err := r.cfg.Auth.method(ctx, r.at)
+	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return plumbing.ZeroHash, err
 	}
-	remote := r.remote(r.cfg.Limits) // whatever await leaves behind must not see the mirror replaced
-	refs, err := await(ctx, func() ([]*plumbing.Reference, error) {
+	remote := r.newRemote(r.cfg.Limits) // created here: the goroutine may outlive this call, and r.store may be replaced
+	refs, err := runCancelable(ctx, func() ([]*plumbing.Reference, error) {
 		return remote.ListContext(ctx, &git.ListOptions{Auth: auth})
 	})
 	if err != nil {
-		return plumbing.ZeroHash, classify(ctx, err)
+		return plumbing.ZeroHash, classifyError(ctx, err)
 	}
 	want := r.cfg.remoteRef()
 	for _, ref := range refs {
@@ -183,62 +185,64 @@ func (r *Repo) poll(ctx context.Context) (plumbing.Hash, error) {
 			return ref.Hash(), nil
 		}
 	}
-	return plumbing.ZeroHash, missing(want, refs)
+	return plumbing.ZeroHash, missingRefError(want, refs)
 }
 
-// fetch brings the objects of refs, right after a poll; "nothing new" is not an error.
+// fetch fetches the refspecs with the default timeout and limits. It is meant to run right after a successful poll.
 func (r *Repo) fetch(ctx context.Context, specs ...gitconfig.RefSpec) error {
-	err := r.fetchWithin(ctx, fetchTimeout, r.cfg.Limits, specs...)
-	if errors.Is(err, ErrUnreachable) && (!isNetwork(err) || !r.readable()) {
-		// The remote answered a moment ago, so it is the mirror that go-git stumbles over.
+	err := r.fetchWithLimits(ctx, fetchTimeout, r.cfg.Limits, specs...)
+	if errors.Is(err, ErrUnreachable) && (!isNetworkError(err) || !r.isHeadReadable()) {
+		// The remote answered a moment ago, so the cause is a damaged mirror.
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return err
 }
 
-func (r *Repo) fetchWithin(ctx context.Context, limit time.Duration, limits Limits, specs ...gitconfig.RefSpec) error {
-	if err := r.renewIfScattered(); err != nil {
+// fetchWithLimits fetches the refspecs into the mirror. It is not an error if the mirror is up to date.
+func (r *Repo) fetchWithLimits(ctx context.Context, timeout time.Duration, limits Limits, specs ...gitconfig.RefSpec) error {
+	if err := r.recreateIfTooManyPacks(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	auth, err := r.cfg.Auth.method(ctx, r.at)
+	auth, err := r.cfg.Auth.authMethod(ctx, r.endpoint)
 	if err != nil {
 		return err
 	}
-	err = r.remote(limits).FetchContext(ctx, &git.FetchOptions{Auth: auth, RefSpecs: specs, Tags: git.NoTags})
+	err = r.newRemote(limits).FetchContext(ctx, &git.FetchOptions{Auth: auth, RefSpecs: specs, Tags: git.NoTags})
 	switch {
 	case err == nil, errors.Is(err, git.NoErrAlreadyUpToDate):
 		return nil
 	case errors.Is(err, git.ErrExactSHA1NotSupported), errors.Is(err, ErrTooLarge):
 		return err
 	}
-	return classify(ctx, err)
+	return classifyError(ctx, err)
 }
 
-// describe tells a commit, and how it relates to the head known before.
-func (r *Repo) describe(c *object.Commit, known plumbing.Hash) (Commit, error) {
+// describeCommit converts c to a [Commit] and records how it relates to the previous head, which is zero if there was none.
+func (r *Repo) describeCommit(c *object.Commit, previous plumbing.Hash) (Commit, error) {
 	if _, err := c.Tree(); err != nil {
 		return Commit{}, fmt.Errorf("%w: tree of commit %s: %w", ErrCorrupt, c.Hash, err)
 	}
 	out := Commit{
 		Hash:     c.Hash.String(),
-		Author:   words(c.Author.Name),
-		Trailers: trailers(c.Message),
+		Author:   sanitizeCommitText(c.Author.Name),
+		Trailers: parseTrailers(c.Message),
 	}
-	if was, err := r.commitOf(known); err == nil {
-		known = was.Hash // what is not here any more was no ancestor either
+	if previousCommit, err := r.resolveCommit(previous); err == nil {
+		previous = previousCommit.Hash // resolves an annotated tag; a commit that is gone from the mirror is no ancestor anyway
 	}
-	if known.IsZero() || known == c.Hash {
+	if previous.IsZero() || previous == c.Hash {
 		return out, nil
 	}
-	out.Previous = known.String()
-	descends, err := descendsFrom(c, known)
+	out.Previous = previous.String()
+	descends, err := descendsFrom(c, previous)
 	out.Rewritten = !descends
 	return out, err
 }
 
-// descendsFrom walks newest first, because the old head is nearly always one of the last few commits.
+// descendsFrom reports whether ancestor is c or one of its ancestors. It walks newest first, because the old head is nearly
+// always one of the last few commits.
 func descendsFrom(c *object.Commit, ancestor plumbing.Hash) (found bool, err error) {
 	err = object.NewCommitIterCTime(c, nil, nil).ForEach(func(c *object.Commit) error {
 		if found = c.Hash == ancestor; found {
@@ -252,22 +256,23 @@ func descendsFrom(c *object.Commit, ancestor plumbing.Hash) (found bool, err err
 	return found, err
 }
 
-// reading asks the mirror something, alone. One that turns out to be damaged is renewed when it is needed next.
-func reading[T any](r *Repo, what string, ask func() (T, error)) (T, error) {
+// withMirror calls fn with the repository locked, and prefixes its error with operation. ErrCorrupt marks the mirror for
+// recreation at the next poll.
+func withMirror[T any](r *Repo, operation string, fn func() (T, error)) (T, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	answer, err := ask()
+	result, err := fn()
 	if err != nil {
-		var none T
+		var zero T
 		r.corrupt = r.corrupt || errors.Is(err, ErrCorrupt)
-		return none, fmt.Errorf("%s: %w", what, err)
+		return zero, fmt.Errorf("%s: %w", operation, err)
 	}
-	return answer, nil
+	return result, nil
 }
 
-// await returns when f does or when ctx ends. go-git dials SSH without a context, and a poll
-// must not outlive its deadline because a host swallows packets.
-func await[T any](ctx context.Context, f func() (T, error)) (T, error) {
+// runCancelable returns when f returns or ctx ends, whichever comes first. go-git dials SSH without a context, and a poll
+// must not outlive its deadline when a host drops packets.
+func runCancelable[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error

@@ -11,48 +11,46 @@ import (
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
-	"github.com/go-git/go-git/v5/plumbing/filemode"
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
 const (
-	maxSince  = 2000    // commits that are checked one by one
-	maxCommit = 1 << 20 // bytes of one commit object
+	maxHistoryCommits = 2000    // commits that are checked one by one
+	maxCommitBytes    = 1 << 20 // bytes of one commit object
 )
 
-// Addition is one commit that came in, with what it changes itself.
+// Addition is a new commit, with its signature and the paths that it changes.
 type Addition struct {
 	Hash string
-	When time.Time // committer's, which its maker chose, and which the signature covers
+	When time.Time // the committer date, which the committer chooses and the signature covers
 	// Signed is the commit object without its signature, and Signature its armored text, empty if
 	// there is none.
 	Signed    []byte
 	Signature string
-	// Paths are the files that the commit changes, sorted. Those of a merge are the ones that are
-	// not simply as one of its parents has them where the other did not touch them: conflicts that
-	// were resolved, both sides joined in one file, and whatever was slipped in or left out.
+	// Paths are the files that the commit changes, sorted. For a merge, they are the files where the result is not simply the
+	// version of the only side that changed them: resolved conflicts, files merged from both sides, and changes that the
+	// merge itself added or dropped.
 	Paths []string
 }
 
 // History is what lies between two commits.
 type History struct {
-	// Descends reports that the newer commit was made on top of the older one.
+	// Descends is true if the older commit is the newer one or one of its ancestors.
 	Descends  bool
 	Additions []Addition // reachable from the newer and not from the older one, oldest first
 }
 
-// Since lists what came to a commit since another one. If it was not made on top of that, only this
-// is said. It reads the mirror; more than 2000 commits are ErrTooLarge.
+// Since returns the commits that newer adds to older. If newer does not descend from older, the History is empty. It reads
+// only the mirror, and fails with ErrTooLarge for more than 2000 commits.
 func (r *Repo) Since(older, newer string) (History, error) {
-	return reading(r, fmt.Sprintf("history of %.12s", newer), func() (History, error) {
-		return r.since(plumbing.NewHash(older), plumbing.NewHash(newer))
+	return withMirror(r, fmt.Sprintf("history of %.12s", newer), func() (History, error) {
+		return r.readHistory(plumbing.NewHash(older), plumbing.NewHash(newer))
 	})
 }
 
-// Holds reports whether a commit was made on top of another one, or is it. What is not in the mirror is contained in
-// nothing that is.
+// Holds reports whether older is commit itself or one of its ancestors. It is false if older is not in the mirror.
 func (r *Repo) Holds(commit, older string) (bool, error) {
-	return reading(r, fmt.Sprintf("history of %.12s", commit), func() (bool, error) {
+	return withMirror(r, fmt.Sprintf("history of %.12s", commit), func() (bool, error) {
 		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 		if err != nil {
 			return false, fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -61,7 +59,7 @@ func (r *Repo) Holds(commit, older string) (bool, error) {
 	})
 }
 
-func (r *Repo) since(older, newer plumbing.Hash) (History, error) {
+func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 	head, err := object.GetCommit(r.store, newer)
 	if err != nil {
 		return History{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -69,19 +67,19 @@ func (r *Repo) since(older, newer plumbing.Hash) (History, error) {
 	if newer == older {
 		return History{Descends: true}, nil
 	}
-	known, err := r.knownBy(older)
-	if err != nil || known == nil {
+	ancestors, err := r.ancestorSet(older)
+	if err != nil || ancestors == nil {
 		return History{}, err
 	}
 	if descends, err := descendsFrom(head, older); err != nil || !descends {
 		return History{}, err
 	}
 	h := History{Descends: true}
-	err = object.NewCommitPostorderIter(head, slices.Collect(maps.Keys(known))).ForEach(func(c *object.Commit) error {
-		if len(h.Additions) == maxSince {
-			return fmt.Errorf("%w: more than %d commits at once", ErrTooLarge, maxSince)
+	err = object.NewCommitPostorderIter(head, slices.Collect(maps.Keys(ancestors))).ForEach(func(c *object.Commit) error {
+		if len(h.Additions) == maxHistoryCommits {
+			return fmt.Errorf("%w: more than %d commits at once", ErrTooLarge, maxHistoryCommits)
 		}
-		a, err := r.addition(c)
+		a, err := r.readAddition(c)
 		h.Additions = append(h.Additions, a)
 		return err
 	})
@@ -89,14 +87,14 @@ func (r *Repo) since(older, newer plumbing.Hash) (History, error) {
 	return h, err
 }
 
-func (r *Repo) addition(c *object.Commit) (Addition, error) {
+func (r *Repo) readAddition(c *object.Commit) (Addition, error) {
 	a := Addition{Hash: c.Hash.String(), When: c.Committer.When}
-	raw, err := readObject(r.store, plumbing.CommitObject, c.Hash, maxCommit)
+	raw, err := readObject(r.store, plumbing.CommitObject, c.Hash, maxCommitBytes)
 	if err != nil {
 		return a, err
 	}
 	a.Signed, a.Signature = splitSignature(raw)
-	touched, err := r.touched(c)
+	touched, err := r.changedPaths(c)
 	if err != nil {
 		return a, fmt.Errorf("what commit %.12s changes: %w", a.Hash, err)
 	}
@@ -105,38 +103,40 @@ func (r *Repo) addition(c *object.Commit) (Addition, error) {
 	return a, nil
 }
 
-// splitSignature takes the signature out of a commit object, byte by byte as git does: what go-git
-// would write anew need not be what was signed.
+// splitSignature splits a raw commit object into the signed bytes and the armored signature. Like git, it works on the raw
+// bytes: re-encoding the commit with go-git might not reproduce what was signed.
 func splitSignature(raw []byte) (signed []byte, signature string) {
 	header, message, _ := bytes.Cut(raw, []byte("\n\n"))
 	var kept []string
 	var text strings.Builder
-	inside := false
-	counted := false
+	inSignature := false
+	isSHA1Signature := false
 	for line := range strings.SplitSeq(string(header), "\n") {
 		rest, continued := strings.CutPrefix(line, " ")
 		name, value, _ := strings.Cut(line, " ")
 		switch {
-		case continued && inside:
-			if counted {
+		case continued && inSignature:
+			if isSHA1Signature {
 				text.WriteString(rest + "\n")
 			}
 		case name == "gpgsig", name == "gpgsig-sha256":
-			// The other one is of the same commit under its other name.
-			if inside, counted = true, name == "gpgsig"; counted {
+			// Both headers are removed, but gpgsig-sha256 signs the SHA-256 form of the commit and is not returned.
+			inSignature = true
+			isSHA1Signature = name == "gpgsig"
+			if isSHA1Signature {
 				text.WriteString(value + "\n")
 			}
 		default:
-			inside = false
+			inSignature = false
 			kept = append(kept, line)
 		}
 	}
 	return []byte(strings.Join(kept, "\n") + "\n\n" + string(message)), text.String()
 }
 
-// touched are the files that a commit itself changes.
-func (r *Repo) touched(c *object.Commit) ([]string, error) {
-	compare := comparison{r.store, maxCompared}
+// changedPaths returns the files that a commit itself changes, unsorted and possibly with duplicates.
+func (r *Repo) changedPaths(c *object.Commit) ([]string, error) {
+	compare := treeDiffer{r.store, maxCompared}
 	parents := []*object.Commit{}
 	err := c.Parents().ForEach(func(p *object.Commit) error {
 		parents = append(parents, p)
@@ -145,86 +145,88 @@ func (r *Repo) touched(c *object.Commit) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	was := plumbing.ZeroHash
+	parentTree := plumbing.ZeroHash
 	if len(parents) > 0 {
-		was = parents[0].TreeHash
+		parentTree = parents[0].TreeHash
 	}
 	if len(parents) == 2 {
-		return r.merged(&compare, c, parents[0], parents[1])
+		return r.changedByMerge(&compare, c, parents[0], parents[1])
 	}
-	// An octopus is taken for a change of all that it brings to the branch.
-	changes, err := compare.changes(was, c.TreeHash)
+	// An octopus merge counts as changing everything that differs from its first parent.
+	changes, err := compare.diffTrees(parentTree, c.TreeHash)
 	return slices.Collect(maps.Keys(changes)), err
 }
 
-// merged compares a merge with what a merge has to be where only one side changed a file since the
-// two parted. A side that an older version wins is no such merge, whatever git calls it.
-func (r *Repo) merged(compare *comparison, c, ours, theirs *object.Commit) ([]string, error) {
+// changedByMerge returns the files where the merge commit c differs from a trivial merge, which takes each file from the only
+// side that changed it. A merge that keeps the older version of a file therefore counts as changing it.
+func (r *Repo) changedByMerge(compare *treeDiffer, c, ours, theirs *object.Commit) ([]string, error) {
 	bases, err := ours.MergeBase(theirs)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if len(bases) == 0 {
-		bases = []*object.Commit{{}} // histories that never met: an empty tree
+		bases = []*object.Commit{{}} // unrelated histories: use an empty tree as the base
 	}
-	result, err := compare.changes(ours.TreeHash, c.TreeHash)
+	oursToMerge, err := compare.diffTrees(ours.TreeHash, c.TreeHash)
 	if err != nil {
 		return nil, err
 	}
-	brought, err := compare.changes(ours.TreeHash, theirs.TreeHash)
+	oursToTheirs, err := compare.diffTrees(ours.TreeHash, theirs.TreeHash)
 	if err != nil {
 		return nil, err
 	}
 	var touched []string
-	for path, change := range result {
-		if b, differs := brought[path]; !differs || b.is != change.is { // unless it is what they brought
+	for path, change := range oursToMerge {
+		if incoming, differs := oursToTheirs[path]; !differs || incoming.after != change.after { // the merge has a version that neither parent has
 			touched = append(touched, path)
 		}
 	}
 	for _, base := range bases {
-		odd, err := compare.odd(base.TreeHash, ours.TreeHash, theirs.TreeHash, result, brought)
+		dropped, err := compare.droppedChanges(base.TreeHash, ours.TreeHash, theirs.TreeHash, oursToMerge, oursToTheirs)
 		if err != nil {
 			return nil, err
 		}
-		touched = append(touched, odd...)
+		touched = append(touched, dropped...)
 	}
 	return touched, nil
 }
 
-// odd are the files on which a merge took the side that had not changed them, or one of two that both
-// had, as seen from one place where the two parted.
-func (c *comparison) odd(base, ours, theirs plumbing.Hash, result, brought map[string]change) ([]string, error) {
-	ourOwn, err := c.changes(base, ours)
+// droppedChanges returns the files where a merge discards a change that one side made since base. oursToMerge and
+// oursToTheirs are the differences from our tree to the merge result and to their tree.
+func (c *treeDiffer) droppedChanges(base, ours, theirs plumbing.Hash, oursToMerge, oursToTheirs map[string]change) ([]string, error) {
+	ourChanges, err := c.diffTrees(base, ours)
 	if err != nil {
 		return nil, err
 	}
-	theirOwn, err := c.changes(base, theirs)
+	theirChanges, err := c.diffTrees(base, theirs)
 	if err != nil {
 		return nil, err
 	}
-	var odd []string
-	for path := range brought {
-		_, taken := result[path]
-		_, weChanged := ourOwn[path]
-		_, theyChanged := theirOwn[path]
-		if taken && weChanged || !taken && theyChanged {
-			odd = append(odd, path)
+	var dropped []string
+	for path := range oursToTheirs {
+		_, replacedOurs := oursToMerge[path]
+		_, weChanged := ourChanges[path]
+		_, theyChanged := theirChanges[path]
+		droppedOurs := replacedOurs && weChanged
+		droppedTheirs := !replacedOurs && theyChanged
+		if droppedOurs || droppedTheirs {
+			dropped = append(dropped, path)
 		}
 	}
-	return odd, nil
+	return dropped, nil
 }
 
-// Author is the name of who wrote a commit, as the commit says.
+// Author returns the author name recorded in a commit. The name is not verified.
 func (r *Repo) Author(commit string) (string, error) {
 	author, _, err := r.About(commit)
 	return author, err
 }
 
-// Parent is the first parent of a commit; empty if it has none.
+// Parent returns the first parent of a commit, or "" if it has none.
 func (r *Repo) Parent(commit string) (string, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, err := r.commitOf(plumbing.NewHash(commit))
+	c, err := r.resolveCommit(plumbing.NewHash(commit))
 	if err != nil || len(c.ParentHashes) == 0 {
 		return "", err
 	}
@@ -233,24 +235,25 @@ func (r *Repo) Parent(commit string) (string, error) {
 
 type commitSummary struct{ hash, author, subject string }
 
-// About is who wrote a commit, and the first line of its message.
+// About returns the author name and the subject line of a commit.
 func (r *Repo) About(commit string) (author, subject string, err error) {
-	if last := r.about.Load(); last != nil && last.hash == commit {
+	if last := r.lastSummary.Load(); last != nil && last.hash == commit {
 		return last.author, last.subject, nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, err := r.commitOf(plumbing.NewHash(commit))
+	c, err := r.resolveCommit(plumbing.NewHash(commit))
 	if err != nil {
 		return "", "", err
 	}
 	subject, _, _ = strings.Cut(strings.TrimSpace(c.Message), "\n")
-	author, subject = words(c.Author.Name), words(subject)
-	r.about.Store(&commitSummary{commit, author, subject})
+	author = sanitizeCommitText(c.Author.Name)
+	subject = sanitizeCommitText(subject)
+	r.lastSummary.Store(&commitSummary{commit, author, subject})
 	return author, subject, nil
 }
 
-// File reads one file of a commit, of a megabyte at most; fs.ErrNotExist if it has none.
+// File reads one regular file of a commit, up to [Limits.FileBytes]. It returns fs.ErrNotExist if there is no such file.
 func (r *Repo) File(commit, path string) ([]byte, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -259,12 +262,12 @@ func (r *Repo) File(commit, path string) ([]byte, error) {
 		r.corrupt = r.corrupt || !errors.Is(err, plumbing.ErrObjectNotFound)
 		return nil, fmt.Errorf("read %s of commit %.12s: %w: %w", path, commit, ErrCorrupt, err)
 	}
-	at, err := find(r.store, c.TreeHash, path)
-	if errors.Is(err, ErrPathMissing) || err == nil && at.Mode != filemode.Regular && at.Mode != filemode.Executable {
+	file, err := findTreeEntry(r.store, c.TreeHash, path)
+	if errors.Is(err, ErrPathMissing) || err == nil && !isRegularMode(file.Mode) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return readObject(r.store, plumbing.BlobObject, at.Hash, r.cfg.Limits.FileBytes)
+	return readObject(r.store, plumbing.BlobObject, file.Hash, r.cfg.Limits.FileBytes)
 }

@@ -16,15 +16,16 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 )
 
-// A templated cluster is what a [templates.ConfigFile] describes.
-type templated struct {
+// templateData is a parsed [templates.ConfigFile] with the files that it references.
+type templateData struct {
 	input *templates.Input
-	// paths are the files and folders that it names, whether they exist or not.
+	// paths are the referenced files and folders, whether they exist or not.
 	paths    []string
 	problems []kopsspec.Problem
 	// digest changes with the name and the content of each file of the input.
 	digest []byte
-	// config and versions are of the config and of paths, and used is what reading them took.
+	// config is the hash of the config file, and versions has one element for each of paths. Together they decide whether the
+	// next listing can reuse this result. used counts the entries and bytes that were read.
 	config   plumbing.Hash
 	versions []version
 	used     usage
@@ -45,31 +46,34 @@ func (w *walk) readTemplates() error {
 		if !m.isTemplateConfig() {
 			continue
 		}
-		w.manifests[i].content = content{kops: true, cluster: true}
+		w.manifests[i].kinds = documentKinds{kops: true, cluster: true}
 		if m.refused != "" {
 			continue
 		}
-		t, err := w.readTemplated(m)
+		t, err := w.readTemplateData(m)
 		if err != nil {
 			return err
 		}
 		if w.inputs = w.inputs.plus(t.used); !w.inputs.isWithin(w.limits, searchFactor) {
 			return fmt.Errorf("%w: the templates of all clusters together have too many files or bytes", ErrTooLarge)
 		}
-		w.manifests[i].templated = t
+		w.manifests[i].template = t
 		w.templated[m.path] = t
 	}
 	w.manifests = withoutTemplateInputs(w.manifests)
 	return nil
 }
 
-// readTemplated reads what one config names, unless the previous listing had the same files.
-func (w *walk) readTemplated(m manifest) (*templated, error) {
-	if old := w.cache.templated[m.path]; old != nil && old.config == m.hash && len(old.problems) == 0 && slices.Equal(old.versions, w.findVersions(old.paths)) {
+// readTemplateData reads the files that one template config references. It reuses the previous listing's result if none
+// changed.
+func (w *walk) readTemplateData(m manifest) (*templateData, error) {
+	old := w.cache.templated[m.path]
+	sameValidConfig := old != nil && old.config == m.hash && len(old.problems) == 0
+	if sameValidConfig && slices.Equal(old.versions, w.findVersions(old.paths)) {
 		return old, nil
 	}
 	input, references, problems := templates.ParseConfig(templates.File{Path: m.path, Data: m.data})
-	t := &templated{input: input, problems: problems, config: m.hash}
+	t := &templateData{input: input, problems: problems, config: m.hash}
 	sum := sha256.New()
 	for _, r := range references {
 		t.paths = append(t.paths, r.Path)
@@ -86,11 +90,12 @@ func (w *walk) readTemplated(m manifest) (*templated, error) {
 		}
 		*r.Into = append(*r.Into, files...)
 	}
-	t.digest, t.versions = sum.Sum(nil), w.findVersions(t.paths)
+	t.digest = sum.Sum(nil)
+	t.versions = w.findVersions(t.paths)
 	return t, nil
 }
 
-// findVersions has the zero version for a path that cannot be found.
+// findVersions returns the version of each path, or the zero version if the path cannot be found.
 func (w *walk) findVersions(paths []string) (versions []version) {
 	for _, at := range paths {
 		e, _ := w.source.lookup(at)
@@ -99,11 +104,12 @@ func (w *walk) findVersions(paths []string) (versions []version) {
 	return versions
 }
 
-func (w *walk) readReference(at string, used *usage) ([]templates.File, error) {
+// readReference reads the file or folder at a path from a template config, and adds the cost to used.
+func (w *walk) readReference(refPath string, used *usage) ([]templates.File, error) {
 	used.entries++
-	e, err := w.source.lookup(at)
+	e, err := w.source.lookup(refPath)
 	if errors.Is(err, ErrPathMissing) {
-		return nil, fmt.Errorf("%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", at)
+		return nil, fmt.Errorf("%s is not in the repository, or is behind a symbolic link; correct the path, which is relative to this file", refPath)
 	} else if err != nil {
 		return nil, err
 	}
@@ -115,7 +121,7 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	switch {
 	case used.entries > maxInputEntries || used.bytes > maxInputBytes:
 		return nil, fmt.Errorf("the templates, values and snippets are more than %d files or %d bytes; name fewer", maxInputEntries, maxInputBytes)
-	case e.path != "." && !plainName(e.name):
+	case e.path != "." && !isSafeName(e.name):
 		return nil, fmt.Errorf("%s has a name that a file cannot have here; rename it", e.path)
 	case e.isRegular():
 		data, err := w.readBlob(e)
@@ -147,14 +153,18 @@ func (w *walk) readInput(e entry, used *usage) ([]templates.File, error) {
 	return files, nil
 }
 
-// withoutTemplateInputs drops the files that are templates, values or snippets, and so are no manifests. Naming a file must not
-// take it away from another cluster, whose instance groups would be deleted. So a file in a cluster's folder is dropped only if
-// that cluster names it, and a file that spells out its cluster's name only if that cluster expands it.
+// withoutTemplateInputs removes templates, values and snippets from the manifests. One cluster must not be able to take a
+// manifest away from another by referencing it, because its instance groups would be deleted. So a file in a cluster's folder
+// is removed only if that cluster references it. A file with a literal cluster name is removed only if the cluster uses it as
+// a template.
 func withoutTemplateInputs(all []manifest) []manifest {
 	uses := findTemplateUses(all)
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
-		if m.content.cluster && (m.isTemplateConfig() || uses[m.path] == nil || namesCluster(m.data)) {
+		if !m.kinds.cluster {
+			continue
+		}
+		if m.isTemplateConfig() || uses[m.path] == nil || hasLiteralClusterName(m.data) {
 			clusterDirs[path.Dir(m.path)] = true
 		}
 	}
@@ -165,24 +175,25 @@ func withoutTemplateInputs(all []manifest) []manifest {
 		for dir := m.path; dir != "."; {
 			dir = path.Dir(dir)
 			if expanded, own := uses[m.path][dir]; own {
-				return expanded || !namesCluster(m.data)
+				return expanded || !hasLiteralClusterName(m.data)
 			}
-			if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.content.cluster) {
+			if clusterDirs[dir] && (dir == path.Dir(m.path) || !m.kinds.cluster) {
 				return false
 			}
 		}
-		return !namesCluster(m.data)
+		return !hasLiteralClusterName(m.data)
 	})
 }
 
-// findTemplateUses maps each file to the folders of the clusters that name it: true if as a template, else as values or a snippet.
+// findTemplateUses maps each referenced file to the folders of the clusters that reference it. The value is true for use as a
+// template, and false for use as values or a snippet.
 func findTemplateUses(all []manifest) map[string]map[string]bool {
 	uses := map[string]map[string]bool{}
 	for _, m := range all {
-		if m.templated == nil {
+		if m.template == nil {
 			continue
 		}
-		in := m.templated.input
+		in := m.template.input
 		dir := path.Dir(m.path)
 		for i, f := range slices.Concat(in.Templates, in.Values, in.Snippets) {
 			if uses[f.Path] == nil {
@@ -194,8 +205,8 @@ func findTemplateUses(all []manifest) map[string]map[string]bool {
 	return uses
 }
 
-// namesCluster reports whether a kops document of the file has the name of its cluster as plain text.
-func namesCluster(data []byte) bool {
+// hasLiteralClusterName reports whether a kops document in data names its cluster without a template expression.
+func hasLiteralClusterName(data []byte) bool {
 	isTemplate := bytes.Contains(data, []byte("{{"))
 	return slices.ContainsFunc(kopsspec.Identify(data), func(id kopsspec.Identity) bool {
 		return !isTemplate || id.Cluster != "" && !strings.Contains(id.Cluster, "{")

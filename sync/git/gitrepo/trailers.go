@@ -10,10 +10,10 @@ import (
 // Trailers are the "Name: value" lines that a commit message ends with.
 type Trailers []Trailer
 
-// A Trailer is one of them, without control characters.
+// A Trailer is one "Name: value" line, with control characters removed.
 type Trailer struct{ Name, Value string }
 
-// Get is the first value of a name, in whatever case it is written; empty without one.
+// Get returns the value of the first trailer with the name, ignoring case, or "" if there is none.
 func (t Trailers) Get(name string) string {
 	for _, trailer := range t {
 		if strings.EqualFold(trailer.Name, name) {
@@ -25,10 +25,10 @@ func (t Trailers) Get(name string) string {
 
 var trailerLine = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9-]*)[ \t]*:[ \t]*(.*)$`)
 
-// trailers reads the last paragraph of a message, if there is one below the subject and every line of it is a
-// trailer or continues one with a space before it. That is git-interpret-trailers(1), but for its leniency
-// toward paragraphs of prose: what stands in a sentence was not meant to be one.
-func trailers(message string) Trailers {
+// parseTrailers parses the last paragraph of a commit message, unless that is the subject. Every line must be a trailer or an
+// indented continuation, or else the result is nil. This is stricter than git-interpret-trailers(1), which also finds
+// trailers in a paragraph of prose, where they were probably not intended.
+func parseTrailers(message string) Trailers {
 	message = strings.TrimSpace(strings.ReplaceAll(message, "\r\n", "\n"))
 	paragraphs := blankLines.Split(message, -1)
 	if len(paragraphs) < 2 {

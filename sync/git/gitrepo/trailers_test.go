@@ -20,14 +20,14 @@ func TestTrailersAreTheLastParagraphAndNothingElse(t *testing.T) {
 		"quoted":                      {"Revert\n\n> Quorate-Override: it burns\n", nil},
 		"without any text":            {"", nil},
 	} {
-		if d := cmp.Diff(c.want, trailers(c.message)); d != "" {
+		if d := cmp.Diff(c.want, parseTrailers(c.message)); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
 }
 
 func TestTheNameOfATrailerIsReadInAnyCase(t *testing.T) {
-	said := trailers("Roll\n\nquorate-override: it burns\n")
+	said := parseTrailers("Roll\n\nquorate-override: it burns\n")
 	if got := said.Get("Quorate-Override"); got != "it burns" {
 		t.Errorf("got %q", got)
 	}

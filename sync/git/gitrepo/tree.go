@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Limits bound what one listing reads, because any user who can push can also push a bomb: a few
-// kilobytes of Git trees that name each other can spell billions of paths.
+// Limits bound what one listing or fetch reads. Any user who can push can push a Git bomb: a few kilobytes of trees that
+// refer to each other can expand to billions of paths.
 type Limits struct {
 	FileBytes  int64 // of one manifest file; 1 MiB if zero
 	TotalBytes int64 // of all manifest files together; 64 MiB if zero
@@ -45,10 +45,10 @@ func (l Limits) withDefaults() Limits {
 	}
 }
 
-// maxTree bounds one tree object, which go-git decodes in memory.
-const maxTree = 16 << 20
+// maxTreeBytes bounds one tree object, which go-git decodes in memory.
+const maxTreeBytes = 16 << 20
 
-// Refused is something of the tree that is not read, and why.
+// Refused is a file or folder that could not be read, with the reason.
 type Refused struct {
 	Path   string // from the root of the repository, safe to print
 	Reason string
@@ -60,7 +60,7 @@ func (r Refused) String() string { return r.Path + ": " + r.Reason }
 type commitTree struct {
 	store storer.EncodedObjectStorer
 	root  plumbing.Hash
-	// folders are those that were opened to find a path: the templates of all clusters lead through the same ones.
+	// folders caches the trees that find has opened. The template paths of all clusters lead through the same ones.
 	folders map[plumbing.Hash]map[string]version
 }
 
@@ -68,23 +68,23 @@ func newCommitTree(store storer.EncodedObjectStorer, root plumbing.Hash) commitT
 	return commitTree{store, root, map[plumbing.Hash]map[string]version{}}
 }
 
-func (t commitTree) find(at string) (entry, error) {
-	if at == "." {
-		return entry{path: at, mode: filemode.Dir, hash: t.root}, nil
+func (t commitTree) find(entryPath string) (entry, error) {
+	if entryPath == "." {
+		return entry{path: entryPath, mode: filemode.Dir, hash: t.root}, nil
 	}
-	e := entry{path: at, mode: filemode.Dir, hash: t.root}
-	for name := range strings.SplitSeq(at, "/") {
-		folder := version{e.hash, e.mode}.folder()
+	e := entry{path: entryPath, mode: filemode.Dir, hash: t.root}
+	for name := range strings.SplitSeq(entryPath, "/") {
+		folder := version{e.hash, e.mode}.asFolder()
 		if t.folders[folder] == nil {
-			entries, err := (&comparison{t.store, maxCompared}).entries(folder)
+			entries, err := (&treeDiffer{t.store, maxCompared}).readEntries(folder)
 			if err != nil {
-				return entry{}, fmt.Errorf("%w: %s", err, at)
+				return entry{}, fmt.Errorf("%w: %s", err, entryPath)
 			}
 			t.folders[folder] = entries
 		}
 		child, found := t.folders[folder][name]
 		if !found {
-			return entry{}, fmt.Errorf("%w: %s", ErrPathMissing, at)
+			return entry{}, fmt.Errorf("%w: %s", ErrPathMissing, entryPath)
 		}
 		e.name = name
 		e.mode = child.mode
@@ -93,15 +93,15 @@ func (t commitTree) find(at string) (entry, error) {
 	return e, nil
 }
 
-func (t commitTree) lookup(at string) (entry, error) {
-	if at == ".." || strings.HasPrefix(at, "../") { // a hostile tree may have an entry of that name
+func (t commitTree) lookup(entryPath string) (entry, error) {
+	if entryPath == ".." || strings.HasPrefix(entryPath, "../") { // a hostile tree may have an entry of that name
 		return entry{}, ErrPathMissing
 	}
-	return t.find(at)
+	return t.find(entryPath)
 }
 
 func (t commitTree) list(dir entry) ([]entry, error) {
-	entries, err := entriesOf(t.store, dir.hash)
+	entries, err := readTree(t.store, dir.hash)
 	children := make([]entry, len(entries))
 	for i, e := range entries {
 		children[i] = dir.child(e.Name, e.Mode)
@@ -114,20 +114,26 @@ func (t commitTree) read(file entry, limit int64) ([]byte, error) {
 	return readObject(t.store, plumbing.BlobObject, file.hash, limit)
 }
 
+// linksToFolder reports whether a link's target exists in the commit and is not a regular file.
 func (t commitTree) linksToFolder(link entry) bool {
 	const longestPath = 4096
-	target, _ := t.read(link, longestPath) // what cannot be read is no folder
-	to, err := find(t.store, t.root, path.Join(path.Dir(link.path), string(target)))
-	return err == nil && len(target) > 0 && to.Mode != filemode.Regular && to.Mode != filemode.Executable
+	target, _ := t.read(link, longestPath) // an unreadable link is treated as not leading to a folder
+	to, err := findTreeEntry(t.store, t.root, path.Join(path.Dir(link.path), string(target)))
+	return err == nil && len(target) > 0 && !isRegularMode(to.Mode)
 }
 
-// entriesOf are what a folder holds, nothing if there is none. It asks for the size before it decodes. Git never writes a
-// name twice, but takes such a folder from others: one reader would see the first file, and another one the second.
-func entriesOf(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.TreeEntry, error) {
+// isRegularMode reports whether mode is that of an ordinary or executable file.
+func isRegularMode(mode filemode.FileMode) bool {
+	return mode == filemode.Regular || mode == filemode.Executable
+}
+
+// readTree returns the entries of a tree, or nothing for the zero hash. It checks the size before decoding. It rejects
+// duplicate names, which Git never writes but does accept: different readers would see different files.
+func readTree(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.TreeEntry, error) {
 	if tree.IsZero() {
 		return nil, nil
 	}
-	if size, err := store.EncodedObjectSize(tree); err == nil && size > maxTree {
+	if size, err := store.EncodedObjectSize(tree); err == nil && size > maxTreeBytes {
 		return nil, fmt.Errorf("%w: a folder listing of %d bytes", ErrTooLarge, size)
 	}
 	t, err := object.GetTree(store, tree)
@@ -137,21 +143,21 @@ func entriesOf(store storer.EncodedObjectStorer, tree plumbing.Hash) ([]object.T
 	seen := make(map[string]bool, len(t.Entries))
 	for _, e := range t.Entries {
 		if seen[e.Name] {
-			return nil, fmt.Errorf("%w: one folder has two entries called %s", ErrTooLarge, quoted(e.Name))
+			return nil, fmt.Errorf("%w: one folder has two entries called %s", ErrTooLarge, quoteName(e.Name))
 		}
 		seen[e.Name] = true
 	}
 	return t.Entries, nil
 }
 
-// find descends from a folder, and follows no link; ErrPathMissing if nothing has just this path.
-func find(store storer.EncodedObjectStorer, root plumbing.Hash, at string) (object.TreeEntry, error) {
+// findTreeEntry returns the entry at a path below root, without following links. It returns ErrPathMissing if there is none.
+func findTreeEntry(store storer.EncodedObjectStorer, root plumbing.Hash, entryPath string) (object.TreeEntry, error) {
 	e := object.TreeEntry{Mode: filemode.Dir, Hash: root}
-	for name := range strings.SplitSeq(at, "/") {
+	for name := range strings.SplitSeq(entryPath, "/") {
 		if e.Mode != filemode.Dir {
 			return e, ErrPathMissing
 		}
-		entries, err := entriesOf(store, e.Hash)
+		entries, err := readTree(store, e.Hash)
 		if err != nil {
 			return e, err
 		}
@@ -164,9 +170,9 @@ func find(store storer.EncodedObjectStorer, root plumbing.Hash, at string) (obje
 	return e, nil
 }
 
-// folderAt is the tree of the folder with a path, zero if there is none.
-func folderAt(store storer.EncodedObjectStorer, root plumbing.Hash, dir string) (plumbing.Hash, error) {
-	e, err := find(store, root, dir)
+// findFolder returns the tree hash of the folder dir below root, or zero if there is no such folder.
+func findFolder(store storer.EncodedObjectStorer, root plumbing.Hash, dir string) (plumbing.Hash, error) {
+	e, err := findTreeEntry(store, root, dir)
 	if errors.Is(err, ErrPathMissing) || e.Mode != filemode.Dir {
 		return plumbing.ZeroHash, nil
 	}
@@ -197,24 +203,26 @@ func readObject(store storer.EncodedObjectStorer, kind plumbing.ObjectType, hash
 	return data, nil
 }
 
-// plainName refuses names that Git itself would not check out, that could forge a log line, or that look like another.
-func plainName(name string) bool {
-	if name == "" || name == "." || name == ".." || strings.EqualFold(name, ".git") || !utf8.ValidString(name) {
+// isSafeName is false for names that Git would not check out, that could forge a log line, or that could be mistaken for
+// another name.
+func isSafeName(name string) bool {
+	isReserved := name == "." || name == ".." || strings.EqualFold(name, ".git")
+	if name == "" || isReserved || !utf8.ValidString(name) {
 		return false
 	}
 	return !strings.ContainsFunc(name, func(c rune) bool { return c == '/' || c == '\\' || !printable.Rune(c) })
 }
 
-// quoted is a name that is no plain one, as it may be shown: one name still, whatever is in it.
-func quoted(name string) string {
-	const most = 200
-	if len(name) > most {
-		name = name[:most] + "…"
+// quoteName escapes and shortens an unsafe name for display. Slashes are escaped too, so the result is one path element.
+func quoteName(name string) string {
+	const maxLength = 200
+	if len(name) > maxLength {
+		name = name[:maxLength] + "…"
 	}
 	return strings.ReplaceAll(strconv.QuoteToASCII(name), "/", `\x2f`)
 }
 
-// IsYAML reports that a file of this name may be a manifest.
+// IsYAML reports whether name ends in .yaml or .yml, ignoring case.
 func IsYAML(name string) bool {
 	ext := path.Ext(name)
 	return strings.EqualFold(ext, ".yaml") || strings.EqualFold(ext, ".yml")

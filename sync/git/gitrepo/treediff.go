@@ -10,85 +10,87 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 )
 
-// version is one file as a tree has it; the zero value is no file. Whether it is a link or can be
-// run is part of it.
+// version identifies the content and mode of a tree entry. The zero value means that there is no entry.
 type version struct {
 	hash plumbing.Hash
 	mode filemode.FileMode
 }
 
-type change struct{ was, is version }
+type change struct{ before, after version }
 
-// comparison finds files that differ between trees. It opens only folders that differ, and
-// gives up beyond its budget: a hostile author can push trees that spell billions of paths. go-git's
-// own refuses trees with names that cannot be checked out, which an author may have pushed all the same.
-type comparison struct {
-	store storer.EncodedObjectStorer
-	left  int // entries that may still be checked
+// treeDiffer finds the files that differ between two trees. It opens only folders that differ, and fails once its budget is
+// spent: a hostile author can push trees that expand to billions of paths. go-git's own diff is not used because it rejects
+// trees with names that cannot be checked out, and such trees can be pushed.
+type treeDiffer struct {
+	store  storer.EncodedObjectStorer
+	budget int // entries that may still be checked
 }
 
 // maxCompared bounds one comparison of trees; a year of a busy fleet is far below it.
 const maxCompared = 1_000_000
 
-// changes are all files that are not the same in both trees, by their path.
-func (c *comparison) changes(was, is plumbing.Hash) (map[string]change, error) {
+// diffTrees returns the files that differ between two trees, by path. A zero hash is an empty tree.
+func (c *treeDiffer) diffTrees(oldTree, newTree plumbing.Hash) (map[string]change, error) {
 	all := map[string]change{}
-	return all, c.collect(all, was, is, "")
+	return all, c.collectChanges(all, oldTree, newTree, "")
 }
 
-// collect tells a folder that became a file, or a file a folder, file by file.
-func (c *comparison) collect(all map[string]change, was, is plumbing.Hash, dir string) error {
-	if was == is {
+// collectChanges adds the files that differ between two trees to all, with paths below dir. If a folder became a file or the
+// reverse, each affected file is listed.
+func (c *treeDiffer) collectChanges(all map[string]change, oldTree, newTree plumbing.Hash, dir string) error {
+	if oldTree == newTree {
 		return nil
 	}
-	before, err := c.entries(was)
+	before, err := c.readEntries(oldTree)
 	if err != nil {
 		return err
 	}
-	after, err := c.entries(is)
+	after, err := c.readEntries(newTree)
 	if err != nil {
 		return err
 	}
 	names := maps.Clone(before)
 	maps.Copy(names, after)
 	for name := range names {
-		was := before[name]
-		is := after[name]
-		at := path.Join(dir, name)
-		if was == is {
+		oldEntry := before[name]
+		newEntry := after[name]
+		entryPath := path.Join(dir, name)
+		if oldEntry == newEntry {
 			continue
 		}
-		if err := c.collect(all, was.folder(), is.folder(), at); err != nil {
+		if err := c.collectChanges(all, oldEntry.asFolder(), newEntry.asFolder(), entryPath); err != nil {
 			return err
 		}
-		if was, is = was.file(), is.file(); was != is {
-			all[at] = change{was, is}
+		if oldEntry.asFile() != newEntry.asFile() {
+			all[entryPath] = change{oldEntry.asFile(), newEntry.asFile()}
 		}
 	}
 	return nil
 }
 
-// folder is the tree of an entry, none if the entry is no folder; file is the other half.
-func (v version) folder() plumbing.Hash {
+// asFolder returns the entry's tree hash, or zero if the entry is not a folder.
+func (v version) asFolder() plumbing.Hash {
 	if v.mode == filemode.Dir {
 		return v.hash
 	}
 	return plumbing.ZeroHash
 }
 
-func (v version) file() version {
+// asFile returns v, or the zero version if the entry is a folder.
+func (v version) asFile() version {
 	if v.mode == filemode.Dir {
 		return version{}
 	}
 	return v
 }
 
-func (c *comparison) entries(tree plumbing.Hash) (map[string]version, error) {
-	entries, err := entriesOf(c.store, tree)
+// readEntries returns the entries of a tree by name, and charges them to the budget.
+func (c *treeDiffer) readEntries(tree plumbing.Hash) (map[string]version, error) {
+	entries, err := readTree(c.store, tree)
 	if err != nil {
 		return nil, err
 	}
-	if c.left -= len(entries); c.left < 0 {
+	if c.budget -= len(entries); c.budget < 0 {
 		return nil, fmt.Errorf("%w: too many files to compare", ErrTooLarge)
 	}
 	found := make(map[string]version, len(entries))

@@ -18,29 +18,28 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 )
 
-// Unit is what is read together to get a cluster.
+// Unit is a set of files that are read together to describe a cluster.
 //
-// One folder or one file per cluster, nested as you like:
+// A repository has one folder or one file per cluster, nested to any depth:
 //
-//   - A folder with a kops Cluster document is a cluster's folder, and all YAML files in it
-//     belong together.
-//   - Files with other kops documents further down belong to the nearest such folder above
-//     them, so instance groups may have a folder of their own.
-//   - If several files belong together and each one holds a Cluster, they are one unit each: that
-//     is a folder of one-file clusters, and a mistake in one must not stop the others.
-//   - kops documents without any Cluster above them are a unit too, so that the author is told.
-//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do those
-//     that an [IgnoreFile] lists, or that have the [IgnoreMarker].
-//   - A folder with a [templates.ConfigFile] is a cluster's folder. The files that it names are no manifests.
+//   - A folder with a kops Cluster document is a cluster's folder. All YAML files in it form one unit.
+//   - Files with other kops documents in subfolders belong to the nearest cluster folder above them, so instance groups may
+//     have their own folder.
+//   - If every file of a unit contains a Cluster, each file is its own unit, so that a mistake in one does not block the
+//     others.
+//   - kops documents without a Cluster above them also form a unit, so that the author gets an error.
+//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do files that an
+//     [IgnoreFile] lists or that have the [IgnoreMarker].
+//   - A folder with a [templates.ConfigFile] is a cluster's folder. The files that the config names are not manifests.
 type Unit struct {
 	Path string // of the folder, or of the file for a one-file cluster, from the repository root
 	// TreeHash changes if and only if a file of the unit or of its Template was added, removed, renamed or edited.
 	TreeHash string
 	Files    []File // sorted by path
-	// Refused lists YAML files that belong to the unit and could not be read. A cluster must not
-	// be planned from what is left: a missing file looks like deleted instance groups.
+	// Refused lists the unit's YAML files that could not be read. A cluster must not be planned from the remaining files: the
+	// plan would delete the instance groups of the missing ones.
 	Refused []Refused
-	// Template is what further manifests are generated from; nil if the unit has no [templates.ConfigFile].
+	// Template is the input for generated manifests. It is nil if the unit has no [templates.ConfigFile].
 	Template *templates.Input
 	// Problems say why the files are not the whole cluster: a template cannot be read, or another tool generates the manifests.
 	Problems []kopsspec.Problem
@@ -54,18 +53,18 @@ type File struct {
 	Data []byte
 }
 
-// A SkippedFile is not read as a manifest, and may hold kops documents all the same.
+// A SkippedFile is a file that may contain kops documents but is not read as a manifest.
 type SkippedFile struct {
 	File
 	Reason string // why it is not read, as a clause: "it is hidden"
 }
 
-// Listing is what a commit or a working copy has below the path.
+// Listing is the result of scanning a commit or a working copy for manifests.
 type Listing struct {
 	Units   []Unit    // sorted by path
 	Refused []Refused // what could not be read and belongs to no unit
-	// Skipped are from anywhere in the repository, sorted by path. They tell a file that was moved or renamed from
-	// one that was deleted.
+	// Skipped files come from anywhere in the repository, sorted by path. They distinguish a manifest that was moved or
+	// renamed from one that was deleted.
 	Skipped []SkippedFile
 	// LocalName translates a path of the listing to the name that the user knows; nil for a commit.
 	LocalName func(path string) string
@@ -79,7 +78,7 @@ const maxUnrelated = 200_000
 // Listings share the data of their files, which must not be modified. Its errors wrap ErrPathMissing,
 // ErrTooLarge or ErrCorrupt; after the last one the next Head repairs the mirror.
 func (r *Repo) Units(commit, dir string) (Listing, error) {
-	return reading(r, fmt.Sprintf("list clusters of commit %.12s", commit), func() (Listing, error) {
+	return withMirror(r, fmt.Sprintf("list clusters of commit %.12s", commit), func() (Listing, error) {
 		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 		if err != nil {
 			return Listing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -91,23 +90,24 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 	})
 }
 
-// listTree updates the cache if it succeeds.
+// listTree lists the units below dir. It reuses results from cache, and updates the cache on success.
 func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
 	w := newWalk(tree, limits)
-	w.cache, w.previous = *cache, cache.root.indexChildren()
-	w.isRules = func(e entry) bool { return e.path == rulesFile }
+	w.cache = *cache
+	w.previous = cache.root.indexChildren()
+	w.isRulesFile = func(e entry) bool { return e.path == rulesFile }
 	top, err := tree.find(path.Clean("./" + path.Clean("/"+dir)))
 	if err == nil {
-		// The folders above it are not visited, so the key cannot have their ignore files.
+		// The parents of top are not visited, so the key does not cover their ignore files and the visit cannot be reused.
 		err = w.visitOnce(top, visitKey{}, func() error { w.current.volatile = true; return w.read(top, 0) })
 	}
 	if err == nil {
-		err = w.searchAround(top.path, ".", limits.Depth)
+		err = w.searchParents(top.path, ".", limits.Depth)
 	}
 	if err != nil {
 		return Listing{}, err
 	}
-	listing, err := w.listing()
+	listing, err := w.buildListing()
 	if err == nil {
 		cache.root = w.current
 		cache.templated = w.templated
@@ -115,19 +115,20 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 	return listing, err
 }
 
-// group applies the rule written at Unit.
-func group(all []manifest, refused []Refused, skipped []SkippedFile) Listing {
+// groupIntoUnits groups manifests by the rules documented at [Unit].
+func groupIntoUnits(all []manifest, refused []Refused, skipped []SkippedFile) Listing {
 	out := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
-		if m.content.cluster {
+		if m.kinds.cluster {
 			clusterDirs[path.Dir(m.path)] = true
 		}
 	}
 	units := map[string][]manifest{}
 	for _, m := range all {
-		switch dir, ok := home(m, clusterDirs); {
-		case ok && (dir != "." || !m.leadsOut): // at the root, links and submodules mostly are other tools'
+		dir, ok := findUnitDir(m, clusterDirs)
+		switch {
+		case ok && (dir != "." || !m.isExternal): // links and submodules at the root mostly belong to other tools
 			units[dir] = append(units[dir], m)
 		case m.refused != "":
 			out.Refused = append(out.Refused, Refused{m.path, m.refused})
@@ -138,20 +139,20 @@ func group(all []manifest, refused []Refused, skipped []SkippedFile) Listing {
 	slices.SortFunc(out.Skipped, func(a, b SkippedFile) int { return cmp.Compare(a.Path, b.Path) })
 	out.Skipped = slices.CompactFunc(out.Skipped, func(a, b SkippedFile) bool { return a.Path == b.Path })
 	for dir, files := range units {
-		out.Units = append(out.Units, split(dir, files)...)
+		out.Units = append(out.Units, splitIntoUnits(dir, files)...)
 	}
 	slices.SortFunc(out.Units, func(a, b Unit) int { return cmp.Compare(a.Path, b.Path) })
 	return out
 }
 
-// home is the folder whose unit the file belongs to, if any.
-func home(m manifest, clusterDirs map[string]bool) (string, bool) {
+// findUnitDir returns the folder of the unit that a file belongs to. It returns false if the file belongs to none.
+func findUnitDir(m manifest, clusterDirs map[string]bool) (string, bool) {
 	dir := path.Dir(m.path)
 	if clusterDirs[dir] {
 		return dir, true
 	}
 	// A file that could not be read may well hold instance groups.
-	if !m.content.kops && m.refused == "" && !m.named {
+	if !m.kinds.kops && m.refused == "" && !m.isExplicit {
 		return "", false
 	}
 	for up := dir; up != "."; {
@@ -160,13 +161,13 @@ func home(m manifest, clusterDirs map[string]bool) (string, bool) {
 			return up, true
 		}
 	}
-	return dir, m.refused == "" || m.named
+	return dir, m.refused == "" || m.isExplicit
 }
 
-// split makes one unit of the files, or one of each if every file is a cluster of its own.
-func split(dir string, files []manifest) []Unit {
-	alone := func(m manifest) bool { return m.content.cluster && !m.isTemplateConfig() }
-	if len(files) == 1 || slices.ContainsFunc(files, func(m manifest) bool { return !alone(m) }) {
+// splitIntoUnits returns one unit for all files, or one unit per file if there are several and each contains a Cluster.
+func splitIntoUnits(dir string, files []manifest) []Unit {
+	isStandalone := func(m manifest) bool { return m.kinds.cluster && !m.isTemplateConfig() }
+	if len(files) == 1 || slices.ContainsFunc(files, func(m manifest) bool { return !isStandalone(m) }) {
 		return []Unit{newUnit(dir, files)}
 	}
 	var units []Unit
@@ -176,17 +177,18 @@ func split(dir string, files []manifest) []Unit {
 	return units
 }
 
-func newUnit(at string, files []manifest) Unit {
+// newUnit builds the unit for a set of files, including its hash and its inputs.
+func newUnit(unitPath string, files []manifest) Unit {
 	slices.SortFunc(files, func(a, b manifest) int { return cmp.Compare(a.path, b.path) })
-	u := Unit{Path: at}
+	u := Unit{Path: unitPath}
 	sum := sha256.New()
 	for _, m := range files {
-		_, _ = fmt.Fprintf(sum, "%s %s\n", m.hash, m.path) // a hash takes all; names hold no newline
+		_, _ = fmt.Fprintf(sum, "%s %s\n", m.hash, m.path) // writing to a hash cannot fail; paths contain no newline
 		if m.refused != "" {
 			u.Refused = append(u.Refused, Refused{m.path, m.refused})
 			continue
 		}
-		if t := m.templated; t != nil {
+		if t := m.template; t != nil {
 			u.Template = t.input
 			u.Problems = slices.Clone(t.problems)
 			u.Inputs = slices.Clone(t.paths)
@@ -195,7 +197,7 @@ func newUnit(at string, files []manifest) Unit {
 		}
 		u.Files = append(u.Files, File{m.path, m.data})
 	}
-	for dir := path.Join(at, IgnoreFile); dir != "."; {
+	for dir := path.Join(unitPath, IgnoreFile); dir != "."; {
 		dir = path.Dir(dir)
 		u.Inputs = append(u.Inputs, path.Join(dir, IgnoreFile))
 	}
@@ -203,25 +205,25 @@ func newUnit(at string, files []manifest) Unit {
 	return u
 }
 
-// content says which kops documents a text holds.
-type content struct{ kops, cluster bool }
+// documentKinds records whether a file contains any kops document, and whether it contains a Cluster.
+type documentKinds struct{ kops, cluster bool }
 
 var (
-	separator   = regexp.MustCompile(`(?m)^---`)
-	comment     = regexp.MustCompile(`(?m)^\s*#.*$`)
-	kopsVersion = regexp.MustCompile(`(^|[\s{,"'])apiVersion["']?\s*:\s*["']?kops[./]`)
-	clusterKind = regexp.MustCompile(`(^|[\s{,"'])kind["']?\s*:\s*["']?Cluster["']?\s*([,}#\n\r]|$)`)
+	documentSeparator = regexp.MustCompile(`(?m)^---`)
+	commentLine       = regexp.MustCompile(`(?m)^\s*#.*$`)
+	kopsVersion       = regexp.MustCompile(`(^|[\s{,"'])apiVersion["']?\s*:\s*["']?kops[./]`)
+	clusterKind       = regexp.MustCompile(`(^|[\s{,"'])kind["']?\s*:\s*["']?Cluster["']?\s*([,}#\n\r]|$)`)
 )
 
-// contents checks the text without decoding it, so that a file with a syntax error still
-// reaches the decoder, which can say where the error is.
-func contents(data []byte) content {
-	var c content
+// detectKinds scans the text without decoding it, so that a file with a syntax error still reaches the decoder, which reports
+// the position of the error.
+func detectKinds(data []byte) documentKinds {
+	var c documentKinds
 	if !bytes.Contains(data, []byte("kops")) {
 		return c
 	}
-	for doc := range strings.SplitSeq(separator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
-		doc = comment.ReplaceAllString(doc, "")
+	for doc := range strings.SplitSeq(documentSeparator.ReplaceAllString(strings.TrimPrefix(string(data), "\ufeff"), "\x00"), "\x00") {
+		doc = commentLine.ReplaceAllString(doc, "")
 		if !kopsVersion.MatchString(doc) {
 			continue
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 )
 
-// A visit is what a [walk] found at one entry of a commit. The next walk takes it over if the entry is the same, so a listing reads
-// only what differs from the previous one. A visit is not modified once its walk has ended.
+// A visit is the result of a [walk] for one entry of a commit. The next walk reuses it if the entry is unchanged, so a
+// listing reads only what differs from the previous one. A visit is not modified after its walk has ended.
 type visit struct {
 	key visitKey
 	// manifests, refused and skipped are the entry's own. Those below it are in children, in the order of the walk.
@@ -20,11 +20,11 @@ type visit struct {
 	reading, searching usage
 	// visited is the entry's value in [walk.visited].
 	visited bool
-	// volatile says that the result depends on more than the key.
+	// volatile is true if the result depends on more than the key, so that it cannot be reused.
 	volatile bool
 }
 
-// visitKey has all that decides the result of a visit.
+// visitKey holds the inputs that determine the result of a visit.
 type visitKey struct {
 	path string
 	version
@@ -34,12 +34,12 @@ type visitKey struct {
 	depth   int
 }
 
-// listingCache is what one listing of a commit leaves to the next.
+// listingCache carries results from one listing of a commit to the next.
 type listingCache struct {
 	root *visit
-	// templated is by the path of the template config.
-	templated map[string]*templated
-	// unrelated are the blobs and trees that were searched for kops documents in vain.
+	// templated is keyed by the path of the template config.
+	templated map[string]*templateData
+	// unrelated is the set of blobs and trees in which a search found no kops documents.
 	unrelated map[plumbing.Hash]bool
 }
 
@@ -65,54 +65,63 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	parent := w.current
 	siblings := w.previous
 	old := siblings[e.path]
-	if old != nil && old.key == key && !old.volatile && w.hasRoomFor(old) {
-		w.reading, w.searching = w.reading.plus(old.reading), w.searching.plus(old.searching)
+	unchanged := old != nil && old.key == key
+	if unchanged && !old.volatile && w.hasBudgetFor(old) {
+		w.reading = w.reading.plus(old.reading)
+		w.searching = w.searching.plus(old.searching)
 		w.visited[e.path] = w.visited[e.path] || old.visited
-		w.replay(old)
+		w.replayVisit(old)
 		parent.children = append(parent.children, old)
 		return nil
 	}
 	v := &visit{key: key}
-	reading := w.reading
-	searching := w.searching
-	w.current, w.previous = v, old.indexChildren()
+	readingBefore := w.reading
+	searchingBefore := w.searching
+	w.current = v
+	w.previous = old.indexChildren()
 	err := do()
 	w.current = parent
 	w.previous = siblings
-	v.reading, v.searching, v.visited = w.reading.minus(reading), w.searching.minus(searching), w.visited[e.path]
-	v.volatile = v.volatile || w.searchExhausted()
+	v.reading = w.reading.minus(readingBefore)
+	v.searching = w.searching.minus(searchingBefore)
+	v.visited = w.visited[e.path]
+	v.volatile = v.volatile || w.isSearchExhausted()
 	parent.volatile = parent.volatile || v.volatile
-	// For other entries without a result, [listingCache.unrelated] is the smaller record.
-	if len(v.manifests)+len(v.refused)+len(v.skipped)+len(v.children) > 0 || v.reading != (usage{}) || namedLikeYAML(e.name) {
+	// Other visits are not kept: [listingCache.unrelated] records an empty result in less memory.
+	hasResults := len(v.manifests)+len(v.refused)+len(v.skipped)+len(v.children) > 0
+	if hasResults || v.reading != (usage{}) || hasYAMLLikeName(e.name) {
 		parent.children = append(parent.children, v)
 	}
 	return err
 }
 
-// hasRoomFor is false if a visit must be repeated to find where it reaches a limit.
-func (w *walk) hasRoomFor(v *visit) bool {
+// hasBudgetFor reports whether reusing v keeps the walk within its limits. If not, the visit must be repeated to find where
+// the limit is reached.
+func (w *walk) hasBudgetFor(v *visit) bool {
 	return w.reading.plus(v.reading).isWithin(w.limits, 1) && w.searching.plus(v.searching).isWithin(w.limits, searchFactor)
 }
 
-func (w *walk) replay(v *visit) {
+// replayVisit adds the results of a cached visit and its children to the walk.
+func (w *walk) replayVisit(v *visit) {
 	for _, child := range v.children {
-		w.replay(child)
+		w.replayVisit(child)
 	}
 	w.manifests = append(w.manifests, v.manifests...)
 	w.refused = append(w.refused, v.refused...)
 	w.skipped = append(w.skipped, v.skipped...)
 }
 
-// dropOtherYAML keeps the files of other tools, which may be most of a repository, out of the cache. They matter only in a
-// cluster's folder, and are read again when their folder changes.
+// dropOtherYAML keeps the YAML files of other tools out of the cache, because they may be most of a repository. They matter
+// only in a cluster's folder, and are read again when their folder changes.
 func (v *visit) dropOtherYAML() {
 	hasFile := func(child *visit, matches func(manifest) bool) bool {
 		return slices.ContainsFunc(child.manifests, matches)
 	}
-	isCluster := func(m manifest) bool { return m.content.cluster || m.isTemplateConfig() }
+	isCluster := func(m manifest) bool { return m.kinds.cluster || m.isTemplateConfig() }
 	isOther := func(m manifest) bool {
 		name := path.Base(m.path)
-		return m.refused == "" && !mentionsKops(m.data) && name != helmChart && !isKustomization(name)
+		isGenerator := name == helmChart || isKustomization(name)
+		return m.refused == "" && !mentionsKops(m.data) && !isGenerator
 	}
 	if !slices.ContainsFunc(v.children, func(child *visit) bool { return hasFile(child, isCluster) }) {
 		v.children = slices.Clone(slices.DeleteFunc(v.children, func(child *visit) bool { return hasFile(child, isOther) }))

@@ -18,8 +18,9 @@ import (
 // A source is a tree of files: a commit, or folders on disk. Both are read by the same [walk], so that the service
 // and the CLI see the same manifests.
 type source interface {
+	// find returns the entry for a trusted path, such as the configured folder or one of its parents.
 	find(path string) (entry, error)
-	// lookup finds a file or folder without following a link. It fails with ErrPathMissing.
+	// lookup returns the entry for an untrusted path, without following links. It fails with ErrPathMissing.
 	lookup(path string) (entry, error)
 	list(dir entry) ([]entry, error)
 	// read fails with ErrTooLarge for a file of more than limit bytes.
@@ -38,8 +39,8 @@ type entry struct {
 
 func (e entry) child(name string, mode filemode.FileMode) entry {
 	shown := name
-	if !plainName(name) {
-		shown = quoted(name)
+	if !isSafeName(name) {
+		shown = quoteName(name)
 	}
 	return entry{name: name, path: path.Join(e.path, shown), mode: mode}
 }
@@ -51,37 +52,38 @@ type manifest struct {
 	path    string
 	hash    plumbing.Hash
 	data    []byte
-	content content
+	kinds   documentKinds
 	refused string
-	// leadsOut marks a submodule or a link to a folder, which may hold instance groups.
-	leadsOut bool
-	// named marks a file that the user gave by its name, so that it is in a unit whatever it holds.
-	named bool
-	// templated is set for a template config that was read.
-	templated *templated
+	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
+	isExternal bool
+	// isExplicit marks a file that the user named on the command line. It joins a unit whatever it contains.
+	isExplicit bool
+	// template is set for a template config that was read.
+	template *templateData
 }
 
-// rulesFile holds the rules of the repository, from its root. It is read on its own, and belongs to no cluster.
+// rulesFile is the path of the repository's rules. The file is read separately and belongs to no cluster.
 const rulesFile = "quorate.yaml"
 
 // walk reads the manifests below some paths, and searches all other files for kops documents.
 type walk struct {
-	source  source
-	limits  Limits
-	isRules func(entry) bool
-	// cache is that of the previous listing; empty on disk, where no hashes are known.
+	source      source
+	limits      Limits
+	isRulesFile func(entry) bool
+	// cache comes from the previous listing. It is empty for files on disk, which have no hashes.
 	cache listingCache
-	// current is the visit in progress, and previous has the children that it had in the previous listing.
+	// current is the visit in progress. previous holds the children of the same entry in the previous listing, by path.
 	current  *visit
 	previous map[string]*visit
-	// templated is the next [listingCache.templated]. blobs lets files with the same content share it.
-	templated map[string]*templated
+	// templated becomes the next [listingCache.templated]. blobs lets files with the same content share memory.
+	templated map[string]*templateData
 	blobs     map[plumbing.Hash][]byte
 
 	visited map[string]bool // by path
-	// Reading fails at the limits. Searching only stops there, so that a large repository can have a small --path.
+	// reading and searching count what has been read and searched. Exceeding the limits is an error when reading. A search
+	// just stops, so that a small --path works in a large repository.
 	reading, searching usage
-	// inputs is what was read for templates.
+	// inputs counts what has been read for templates.
 	inputs usage
 	// patterns are those of the ignore files, by the folder in which they apply.
 	patterns map[string]ignoreRules
@@ -91,6 +93,7 @@ type walk struct {
 	skipped   []SkippedFile
 }
 
+// usage counts entries and bytes, for comparison with the [Limits].
 type usage struct {
 	entries int
 	bytes   int64
@@ -102,39 +105,41 @@ const searchFactor = 4
 func newWalk(s source, limits Limits) *walk {
 	return &walk{
 		source: s, limits: limits, visited: map[string]bool{}, patterns: map[string]ignoreRules{},
-		current: &visit{}, templated: map[string]*templated{}, blobs: map[plumbing.Hash][]byte{},
+		current: &visit{}, templated: map[string]*templateData{}, blobs: map[plumbing.Hash][]byte{},
 	}
 }
 
-func (w *walk) listing() (Listing, error) {
+// buildListing reads the template inputs and groups the files that the walk has found into units.
+func (w *walk) buildListing() (Listing, error) {
 	if err := w.readTemplates(); err != nil {
 		return Listing{}, err
 	}
 	generators := findGenerators(w.manifests)
-	listing := group(w.manifests, w.refused, w.skipped)
+	listing := groupIntoUnits(w.manifests, w.refused, w.skipped)
 	refuseGenerated(listing.Units, generators)
 	if len(listing.Units) == 0 && len(generators) > 0 {
-		listing.Refused = append(listing.Refused, Refused{generators[0].file, generators[0].explain()})
+		listing.Refused = append(listing.Refused, Refused{generators[0].file, generators[0].errorMessage()})
 	}
 	return listing, nil
 }
 
-// read never follows a link and never enters a submodule: both lead out of the commit.
+// read reads a folder or a YAML file, and searches any other file. It never follows a link or enters a submodule, because
+// both lead out of the commit.
 func (w *walk) read(e entry, depth int) error {
-	if w.visited[e.path] || w.isRules(e) {
+	if w.visited[e.path] || w.isRulesFile(e) {
 		return nil
 	}
-	const link = "symbolic links are not followed"
+	const linkReason = "symbolic links are not followed"
 	w.current.volatile = w.current.volatile || e.mode == filemode.Symlink // its target may be anywhere
 	switch {
 	case e.mode == filemode.Dir:
 		return w.readFolder(e, depth)
 	case e.mode == filemode.Submodule:
-		w.addManifest(manifest{path: e.path, hash: e.hash, refused: "submodules are not read", leadsOut: true})
+		w.addManifest(manifest{path: e.path, hash: e.hash, refused: "submodules are not read", isExternal: true})
 	case e.mode == filemode.Symlink && !IsYAML(e.name) && w.source.linksToFolder(e):
-		w.addManifest(manifest{path: e.path, hash: e.hash, refused: link, leadsOut: true})
+		w.addManifest(manifest{path: e.path, hash: e.hash, refused: linkReason, isExternal: true})
 	case e.mode == filemode.Symlink:
-		return w.refuse(e, link)
+		return w.refuse(e, linkReason)
 	case IsYAML(e.name) || isKustomization(e.name):
 		return w.readFile(e)
 	default:
@@ -168,12 +173,12 @@ func (w *walk) readFolder(dir entry, depth int) error {
 	return nil
 }
 
-// readEntry reads or searches one entry of a folder at a depth.
+// readEntry reads one entry of a folder. Ignored and hidden entries are only searched.
 func (w *walk) readEntry(e entry, patterns []gitignore.Pattern, depth int) error {
 	switch {
-	case len(patterns) > 0 && gitignore.NewMatcher(patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRules(e):
+	case len(patterns) > 0 && gitignore.NewMatcher(patterns).Match(strings.Split(e.path, "/"), e.mode == filemode.Dir) && !w.isRulesFile(e):
 		return w.search(e, "a "+IgnoreFile+" lists it", w.limits.Depth)
-	case !plainName(e.name):
+	case !isSafeName(e.name):
 		return w.refuse(e, "its name is not one a file can have here")
 	case strings.HasPrefix(e.name, "."):
 		return w.search(e, "hidden files and folders are skipped", w.limits.Depth)
@@ -202,7 +207,7 @@ func (w *walk) readFile(e entry) error {
 	if e.hash.IsZero() {
 		e.hash = plumbing.ComputeHash(plumbing.BlobObject, data)
 	}
-	w.addManifest(manifest{path: e.path, hash: e.hash, data: data, content: contents(data)})
+	w.addManifest(manifest{path: e.path, hash: e.hash, data: data, kinds: detectKinds(data)})
 	return nil
 }
 
@@ -223,8 +228,8 @@ func (w *walk) addManifest(m manifest) {
 	w.current.manifests = append(w.current.manifests, m)
 }
 
-// refuse records an entry that cannot be read. If it may hold instance groups it stays part of the cluster of its
-// folder, which must not be planned without it.
+// refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it stays in the unit of
+// its folder, which blocks planning that cluster.
 func (w *walk) refuse(e entry, reason string) error {
 	err := w.search(e, reason, w.limits.Depth)
 	if e.mode == filemode.Dir || IsYAML(e.name) {
@@ -237,28 +242,29 @@ func (w *walk) refuse(e entry, reason string) error {
 	return err
 }
 
-// searchAround searches the folders above a path up to root, the nearest first, and depth levels of folders in them.
-func (w *walk) searchAround(at, root string, depth int) error {
-	for at != root && at != "." {
-		at = path.Dir(at)
-		dir, err := w.source.find(at)
+// searchParents searches each parent folder of start up to root, nearest first, descending depth levels into each.
+func (w *walk) searchParents(start, root string, depth int) error {
+	for dirPath := start; dirPath != root && dirPath != "."; {
+		dirPath = path.Dir(dirPath)
+		dir, err := w.source.find(dirPath)
 		if err == nil {
 			err = w.searchFolder(dir, "it is outside the path that is read", depth)
 		}
 		if err != nil {
 			return err
 		}
-		w.visited[at] = true
+		w.visited[dirPath] = true
 	}
 	return nil
 }
 
-// search adds the files at or below an entry that may hold kops documents to the skipped ones. It enters depth levels
-// of folders.
+// search records the files at or below e that may contain kops documents as skipped. It descends at most depth levels.
 func (w *walk) search(e entry, reason string, depth int) (err error) {
-	// A blob is judged by its name too, so only the verdict on one that is not named like YAML is remembered.
-	cacheable := !e.hash.IsZero() && (e.mode == filemode.Dir || !namedLikeYAML(e.name))
-	if w.searching.entries++; w.searchExhausted() || w.visited[e.path] || cacheable && w.cache.unrelated[e.hash] {
+	// The cache is keyed by content, but the result for a YAML-like name also depends on the name, so it is not cached.
+	cacheable := !e.hash.IsZero() && (e.mode == filemode.Dir || !hasYAMLLikeName(e.name))
+	w.searching.entries++
+	knownUnrelated := cacheable && w.cache.unrelated[e.hash]
+	if w.isSearchExhausted() || w.visited[e.path] || knownUnrelated {
 		return nil
 	}
 	before := len(w.skipped)
@@ -270,21 +276,22 @@ func (w *walk) search(e entry, reason string, depth int) (err error) {
 	default:
 		return nil
 	}
-	if cacheable && err == nil && len(w.skipped) == before && !w.searchExhausted() {
+	foundNothing := err == nil && len(w.skipped) == before
+	if cacheable && foundNothing && !w.isSearchExhausted() {
 		w.cache.unrelated[e.hash] = true
 		w.current.children = nil
 	}
 	return err
 }
 
-func (w *walk) searchExhausted() bool {
+func (w *walk) isSearchExhausted() bool {
 	return !w.searching.isWithin(w.limits, searchFactor)
 }
 
 func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 	entries, err := w.source.list(dir)
 	if err != nil {
-		return onlyCorruption(err)
+		return ignoreUnlessCorrupt(err)
 	}
 	for _, e := range entries {
 		if err := w.visitOnce(e, visitKey{reason: reason, depth: depth}, func() error { return w.search(e, reason, depth) }); err != nil {
@@ -299,16 +306,16 @@ var manifestStart = regexp.MustCompile(`\A\x{feff}?(\s*#.*\n)*\s*(---\s+(#.*\s+)
 
 func (w *walk) searchFile(e entry, reason string) error {
 	limit := w.limits.FileBytes
-	if namedLikeYAML(e.name) {
+	if hasYAMLLikeName(e.name) {
 		limit *= searchFactor
 	}
 	data, err := w.source.read(e, limit)
 	if err != nil {
-		return onlyCorruption(err)
+		return ignoreUnlessCorrupt(err)
 	}
 	w.searching.bytes += int64(len(data))
 	// Documentation and source code quote manifests, but do not begin like one.
-	if (namedLikeYAML(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
+	if (hasYAMLLikeName(e.name) || manifestStart.Match(data)) && mentionsKops(data) {
 		f := SkippedFile{File{e.path, data}, reason}
 		w.skipped = append(w.skipped, f)
 		w.current.skipped = append(w.current.skipped, f)
@@ -316,17 +323,17 @@ func (w *walk) searchFile(e entry, reason string) error {
 	return nil
 }
 
-// onlyCorruption drops the errors of a search that repeating it would not cure, such as a file that is too large or
-// belongs to another user.
-func onlyCorruption(err error) error {
+// ignoreUnlessCorrupt returns err only if it is ErrCorrupt. Other search errors, such as a file that is too large or belongs
+// to another user, would not go away on a retry.
+func ignoreUnlessCorrupt(err error) error {
 	if errors.Is(err, ErrCorrupt) {
 		return err
 	}
 	return nil
 }
 
-// namedLikeYAML is true of nodes.yaml, nodes.yaml.bak and nodes.yml~.
-func namedLikeYAML(name string) bool {
+// hasYAMLLikeName matches names such as nodes.yaml, nodes.yaml.bak and nodes.yml~.
+func hasYAMLLikeName(name string) bool {
 	name = strings.ToLower(name)
 	return strings.Contains(name, ".yaml") || strings.Contains(name, ".yml")
 }

@@ -1,7 +1,7 @@
-// Package manifests answers: which clusters does a commit describe, and what is wrong with their manifests?
+// Package manifests decodes and validates the clusters that a commit describes.
 //
-// The service, pull request plans and the CLI all get their clusters from [Reader.Read], so they agree on which files
-// make a cluster. A Reader decodes the same files only once: it knows them by their hash.
+// The service, pull request plans and the CLI all get their clusters from [Reader.Read], so they agree on which files make up
+// a cluster. A Reader caches its results by the hash of the files.
 package manifests
 
 import (
@@ -22,55 +22,56 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A Unit is the manifests that are read together, as one commit has them.
+// A Unit is the decoded form of a [gitrepo.Unit]: manifests that are read together, at one commit.
 type Unit struct {
-	Hash string // of the files, and of what files elsewhere have against them
+	Hash string // covers the unit's files and any conflicts with files elsewhere
 	// Clusters must not be planned or applied while the unit has errors: they may lack the groups of a broken file.
 	Clusters []desired.Cluster
 	Problems []desired.Problem
-	// Names are the clusters that the files describe or name in a label, sorted, as far as that can be read. They are
-	// also known for a unit with errors. Every unit that describes one of the Names of such a unit has an error too, unless it is
+	// Names are the clusters that the files describe or name in a label, sorted. They are set, as far as they can be parsed,
+	// even for a unit with errors. In that case every other unit that describes one of them has an error too, unless it is
 	// the cluster's [Reader.Owner].
 	Names []string
-	// Duplicates has, by cluster, the error that another unit describes it too. These are also in Problems.
+	// Duplicates maps each cluster that another unit also describes to that error. The errors are also in Problems.
 	Duplicates map[string]desired.Problem
-	// Files are the manifests: first the expanded templates, if kops has made anything of them.
+	// Files are the manifests. The output of the templates, if any, comes first.
 	Files []desired.File
 	// Template and Inputs are those of [gitrepo.Unit].
 	Template *templates.Input
 	Inputs   []string
-	// Retry says that kops could not be run on the templates, so reading the same commit again may succeed.
+	// Retry is true if kops could not be run on the templates, so reading the same commit again may succeed.
 	Retry bool
-	// NotExpanded says that the templates were not given to kops. The only cluster then has nothing but its name and file.
+	// NotExpanded is true if the templates were not given to kops. Clusters then has one element, with only its name and file
+	// set.
 	NotExpanded bool
 }
 
-// Errors are the problems that keep all manifests of the unit from being applied.
+// Errors returns the problems of severity Error. Any one of them blocks the whole unit.
 func (u Unit) Errors() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(u.Problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
 
-// Refuse keeps the clusters of a unit from being run until whatever is in their way is gone.
+// Refuse returns a copy of the unit with an additional error at path, which blocks its clusters.
 func (u Unit) Refuse(path, why string) Unit {
 	u.Problems = append(slices.Clone(u.Problems), desired.Problem{File: path, Path: "metadata.name", Severity: desired.Error, Message: why})
 	return u
 }
 
-// WithConflicts adds the errors that files elsewhere cause. They change its hash.
+// WithConflicts returns a copy of the unit with the errors that files elsewhere cause, and a new hash that covers them.
 func (u Unit) WithConflicts(conflicts ...desired.Problem) Unit {
 	u.Problems = slices.Concat(conflicts, u.Problems)
 	u.Hash = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, u.Hash, conflicts)))
 	return u
 }
 
-// A Reader reads the units of commits, the same files once.
+// A Reader reads the units of commits, and caches the results for unchanged files.
 type Reader struct {
 	Repository interface {
 		Units(commit, dir string) (gitrepo.Listing, error)
 	}
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
-	// Judge, if set, says what else is wrong with manifests. It runs kops, so it must be nil for pull requests.
+	// Judge, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
 	Judge desired.Judge
 	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
 	Expand templates.ExpandFunc
@@ -87,13 +88,12 @@ type Reader struct {
 	identities cache[[]kopsspec.Identity]
 }
 
-// At gives the units of a commit by their paths. Clusters whose manifests do not name their state store are in this
-// one.
+// At returns the units of a commit, by path. store is the state store for clusters whose manifests do not name one.
 func (m *Reader) At(commit, store string) (map[string]Unit, error) {
 	return m.AtWith(commit, store, Kops{m.Expand, m.Schema})
 }
 
-// Kops is what a [Reader] may ask kops. The zero value starts none.
+// Kops holds the functions through which a [Reader] runs kops. With the zero value, kops is not run.
 type Kops struct {
 	Expand templates.ExpandFunc
 	Schema desired.SchemaFunc
@@ -105,17 +105,17 @@ func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error
 	if err != nil {
 		return nil, err
 	}
-	return m.read(listing, store, kops), nil
+	return m.readListing(listing, store, kops), nil
 }
 
-// Read builds the units of a listing, by their paths. A unit also gets an error for each file elsewhere that is meant
-// for one of its clusters: such a file is never merged into the cluster, because approval rules, code owners and
-// signers go by the cluster's folder, and it is not ignored, because what it describes would be deleted.
+// Read builds the units of a listing, by path. A unit also gets an error for each file elsewhere that is meant for one of its
+// clusters. Such a file cannot be merged into the cluster, because approval rules, code owners and signers are tied to the
+// cluster's folder. It cannot be ignored either, because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
-	return m.read(listing, store, Kops{m.Expand, m.Schema})
+	return m.readListing(listing, store, Kops{m.Expand, m.Schema})
 }
 
-func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
+func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
 	name := listing.LocalName
 	if name == nil {
 		name = func(path string) string { return path }
@@ -126,20 +126,21 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 	expanded := make([]expansion, len(listing.Units))
 	built := make([]Unit, len(listing.Units))
 	m.forEach(listing.Units, func(i int, u gitrepo.Unit) {
-		if expanded[i] = m.expand(u, kops.Expand); expanded[i].err != nil {
-			built[i] = unexpanded(u, expanded[i].err, name)
+		expanded[i] = m.expandTemplates(u, kops.Expand)
+		if expanded[i].err != nil {
+			built[i] = newUnexpandedUnit(u, expanded[i].err, name)
 		} else {
-			built[i] = m.buildOnce(u, expanded[i], store, kops.Schema, name)
+			built[i] = m.buildCached(u, expanded[i], store, kops.Schema, name)
 		}
 	})
 	index := m.newIndex(listing, expanded, name)
 	units := make(map[string]Unit, len(built))
 	for i, u := range listing.Units {
 		unit := built[i]
-		unit.Names = index.namesOf(u.Path)
+		unit.Names = index.clusterNames(u.Path)
 		unit.Template = u.Template
 		unit.Inputs = u.Inputs
-		if conflicts, duplicates := index.conflictsOf(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
+		if conflicts, duplicates := index.findConflicts(u.Path); len(conflicts) > 0 && !unit.NotExpanded {
 			unit = unit.WithConflicts(conflicts...)
 			unit.Duplicates = duplicates
 			unit.Clusters = slices.DeleteFunc(slices.Clone(unit.Clusters), func(c desired.Cluster) bool { return index.isOwnedElsewhere(c.Name, u.Path) })
@@ -149,7 +150,8 @@ func (m *Reader) read(listing gitrepo.Listing, store string, kops Kops) map[stri
 	return units
 }
 
-// forEach calls do for [Reader.Parallel] units at once. The first unit goes alone: what kops says about its fields serves the others.
+// forEach calls do for each unit, [Reader.Parallel] at a time. The first unit runs alone, so that the others can reuse the
+// schema that kops returns for it.
 func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
 	var tasks errgroup.Group
 	tasks.SetLimit(max(m.Parallel, 1))
@@ -163,31 +165,34 @@ func (m *Reader) forEach(units []gitrepo.Unit, do func(int, gitrepo.Unit)) {
 			return nil
 		})
 	}
-	_ = tasks.Wait() // none fails
+	_ = tasks.Wait() // no task returns an error
 }
 
-// buildOnce does not keep a unit whose fields kops could not be asked about.
-func (m *Reader) buildOnce(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
+// buildCached is buildUnit with a cache. The result is not cached if kops failed to provide the schema.
+func (m *Reader) buildCached(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
 	key := u.Path + " " + u.TreeHash + " " + store
 	if unit, ok := m.units.lookup("checked " + key); ok {
 		return unit
 	}
 	if schemaOf == nil {
-		return m.units.get("unchecked "+key, func() Unit { return m.build(u, e, store, nil, name) })
+		return m.units.getOrCompute("unchecked "+key, func() Unit { return m.buildUnit(u, e, store, nil, name) })
 	}
 	failed := false
-	unit := m.build(u, e, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
+	unit := m.buildUnit(u, e, store, func(version string, documents []kopsspec.Source) (kopsspec.Schema, error) {
 		schema, err := schemaOf(version, documents)
-		failed = failed || err != nil && !errors.Is(err, kopsspec.ErrTooManyFields)
+		if err != nil && !errors.Is(err, kopsspec.ErrTooManyFields) {
+			failed = true
+		}
 		return schema, err
 	}, name)
 	if failed {
 		return unit
 	}
-	return m.units.get("checked "+key, func() Unit { return unit })
+	return m.units.getOrCompute("checked "+key, func() Unit { return unit })
 }
 
-func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
+// buildUnit decodes and validates the files and expanded templates of one unit. name translates paths for messages.
+func (m *Reader) buildUnit(u gitrepo.Unit, e expansion, store string, schemaOf desired.SchemaFunc, name func(string) string) Unit {
 	if problems := slices.Concat(u.Problems, e.problems); len(problems) > 0 {
 		return Unit{Hash: u.TreeHash, Problems: withLocalNames(problems, name)}
 	}
@@ -200,11 +205,12 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desir
 	}
 	var clusters []desired.Cluster
 	var problems []desired.Problem
-	if bug := func() (bug error) { // manifests are hostile input, and one bug must not end the service for all
-		defer condition.Recover(&bug)
+	decode := func() (bug error) {
+		defer condition.Recover(&bug) // manifests are untrusted, and a panic on one must not stop the service
 		clusters, problems = desired.BuildChecked(store, files, schemaOf, m.Judge)
 		return nil
-	}(); bug != nil {
+	}
+	if bug := decode(); bug != nil {
 		u.Refused = append(u.Refused, gitrepo.Refused{Path: u.Path, Reason: bug.Error()})
 	}
 	for _, r := range u.Refused {
@@ -215,13 +221,13 @@ func (m *Reader) build(u gitrepo.Unit, e expansion, store string, schemaOf desir
 		problems = append(problems, withLocalNames(checkCluster(u.Template, files), name)...)
 		clusters = slices.DeleteFunc(clusters, func(c desired.Cluster) bool { return c.Name != u.Template.Cluster })
 		for i := range clusters {
-			clusters[i].File = name(u.Template.Config) // environments and code owners go by it
+			clusters[i].File = name(u.Template.Config) // environments and code owners are matched against this path
 		}
 	}
 	return Unit{Hash: u.TreeHash, Clusters: clusters, Problems: problems, Files: files}
 }
 
-// cache has the results that the latest reads used, so its size follows that of the repository.
+// cache keeps the results that recent reads used, so its size is proportional to that of the repository.
 type cache[V any] struct {
 	mu     sync.Mutex
 	values map[string]*cached[V]
@@ -230,12 +236,12 @@ type cache[V any] struct {
 
 type cached[V any] struct {
 	value V
-	// usedAt is the cache's number of reads when it was last used.
+	// usedAt is the value of [cache.reads] when the entry was last used.
 	usedAt int
 }
 
-// keptReads is how many reads a result outlasts unused. A pull request takes three.
-const keptReads = 6
+// maxUnusedReads is how many reads an unused entry survives. Planning a pull request takes three.
+const maxUnusedReads = 6
 
 func (c *cache[V]) lookup(key string) (value V, found bool) {
 	c.mu.Lock()
@@ -248,8 +254,8 @@ func (c *cache[V]) lookup(key string) (value V, found bool) {
 	return value, found
 }
 
-// get holds no lock while it computes, which takes a while if kops is asked.
-func (c *cache[V]) get(key string, compute func() V) V {
+// getOrCompute returns the cached value, or computes and stores it. It holds no lock during compute, which may run kops.
+func (c *cache[V]) getOrCompute(key string, compute func() V) V {
 	value, ok := c.lookup(key)
 	if ok {
 		return value
@@ -264,12 +270,12 @@ func (c *cache[V]) get(key string, compute func() V) V {
 	return value
 }
 
-// endRead drops what the latest reads have not used.
+// endRead counts a finished read and evicts the entries that recent reads have not used.
 func (c *cache[V]) endRead() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reads++
-	maps.DeleteFunc(c.values, func(_ string, entry *cached[V]) bool { return c.reads-entry.usedAt > keptReads })
+	maps.DeleteFunc(c.values, func(_ string, entry *cached[V]) bool { return c.reads-entry.usedAt > maxUnusedReads })
 }
 
 // Valid returns the clusters of the units that have no error, sorted by name, and the problems of all units.
@@ -285,7 +291,7 @@ func Valid(units map[string]Unit) (clusters []desired.Cluster, problems []desire
 	return clusters, problems
 }
 
-// Clusters are the clusters of units by their names.
+// Clusters returns the clusters of all units, by name.
 func Clusters(units map[string]Unit) map[string]desired.Cluster {
 	clusters := map[string]desired.Cluster{}
 	for _, u := range units {
@@ -296,7 +302,7 @@ func Clusters(units map[string]Unit) map[string]desired.Cluster {
 	return clusters
 }
 
-// Paths are the units that describe each cluster, sorted.
+// Paths maps each cluster name to the sorted paths of the units that describe it.
 func Paths(units map[string]Unit) map[string][]string {
 	paths := map[string][]string{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {

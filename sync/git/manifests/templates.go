@@ -15,14 +15,15 @@ import (
 
 var errNotExpanded = errors.New("the templates are not expanded")
 
-// An expansion is what kops made of the templates of a unit. It is zero for a unit without any.
+// An expansion is the result of running kops on a unit's templates. It is zero for a unit without templates.
 type expansion struct {
 	text     []byte
 	problems []desired.Problem
 	err      error
 }
 
-func (m *Reader) expand(u gitrepo.Unit, expand templates.ExpandFunc) (e expansion) {
+// expandTemplates expands a unit's templates. The result is cached unless kops could not be run.
+func (m *Reader) expandTemplates(u gitrepo.Unit, expand templates.ExpandFunc) (e expansion) {
 	in := u.Template
 	switch {
 	case in == nil || len(u.Problems) > 0:
@@ -36,14 +37,15 @@ func (m *Reader) expand(u gitrepo.Unit, expand templates.ExpandFunc) (e expansio
 	if known, ok := m.expansions.lookup(u.TreeHash); ok {
 		return known
 	}
-	defer condition.Recover(&e.err) // templates are hostile input, and one bug must not end the service for all
+	defer condition.Recover(&e.err) // templates are untrusted, and a panic on one must not stop the service
 	if e.text, e.problems, e.err = expand(*in); e.err != nil {
 		return e
 	}
-	return m.expansions.get(u.TreeHash, func() expansion { return e })
+	return m.expansions.getOrCompute(u.TreeHash, func() expansion { return e })
 }
 
-// refuseEncryptedInputs runs before kops does: a template can encode an encrypted value, which hides it in the result.
+// refuseEncryptedInputs returns an error for each input that is encrypted with SOPS. It checks the inputs rather than the
+// output, because a template can re-encode an encrypted value and so hide it.
 func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
 	const message = "the file is encrypted with SOPS, which Quorate does not decrypt; to exclude it, remove it from " + templates.ConfigFile +
 		" and list it in " + gitrepo.IgnoreFile
@@ -55,7 +57,8 @@ func refuseEncryptedInputs(in *templates.Input) (problems []desired.Problem) {
 	return problems
 }
 
-// replaceIgnoreRemedy corrects the problems of expanded templates, to which no ignore file applies.
+// replaceIgnoreRemedy rewrites the advice to use an ignore file in the problems of the template output, where ignore files
+// have no effect.
 func replaceIgnoreRemedy(problems []desired.Problem, output string) {
 	for i, p := range problems {
 		if p.File == output {
@@ -69,7 +72,7 @@ func replaceIgnoreRemedy(problems []desired.Problem, output string) {
 func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
 	var names []string
 	for _, f := range files {
-		for _, id := range identify(f.Data) {
+		for _, id := range identifyDocuments(f.Data) {
 			if id.Kind == kopsspec.KindCluster {
 				names = append(names, id.Name)
 			}
@@ -83,13 +86,13 @@ func checkCluster(in *templates.Input, files []desired.File) []desired.Problem {
 	return []desired.Problem{{File: in.Config, Line: 1, Column: 1, Severity: desired.Error, Message: message}}
 }
 
-// unexpanded is a unit whose templates kops has not expanded.
-func unexpanded(u gitrepo.Unit, why error, name func(string) string) Unit {
+// newUnexpandedUnit returns the Unit for templates that were not expanded, either on purpose or because kops failed.
+func newUnexpandedUnit(u gitrepo.Unit, cause error, name func(string) string) Unit {
 	config := name(u.Template.Config)
-	if errors.Is(why, errNotExpanded) {
+	if errors.Is(cause, errNotExpanded) {
 		return Unit{Hash: u.TreeHash, NotExpanded: true, Clusters: []desired.Cluster{{Name: u.Template.Cluster, File: config}}}
 	}
-	problem := desired.Problem{File: config, Line: 1, Column: 1, Severity: desired.Error, Message: "cannot expand the templates: " + why.Error()}
+	problem := desired.Problem{File: config, Line: 1, Column: 1, Severity: desired.Error, Message: "cannot expand the templates: " + cause.Error()}
 	return Unit{Hash: u.TreeHash, Retry: true, Problems: []desired.Problem{problem}}
 }
 
@@ -100,14 +103,15 @@ func withLocalNames(problems []desired.Problem, name func(string) string) []desi
 	return problems
 }
 
-// templateDocuments are those of a templated unit: its cluster, even if the templates fail, and what they make for that cluster.
+// templateDocuments returns the documents of a templated unit: its Cluster, even if expansion failed, and the other documents
+// that the templates generate for that cluster.
 func (m *Reader) templateDocuments(u gitrepo.Unit, e expansion) []document {
 	in := u.Template
 	if in == nil || in.Cluster == "" {
 		return nil
 	}
 	documents := []document{{Identity: kopsspec.Identity{Kind: kopsspec.KindCluster, Name: in.Cluster, Cluster: in.Cluster, Line: 1}, file: in.Config, unit: u.Path}}
-	for _, id := range m.identifyOnce(fmt.Sprint(u.TreeHash, " expanded ", len(e.text)), e.text) {
+	for _, id := range m.identifyCached(fmt.Sprint(u.TreeHash, " expanded ", len(e.text)), e.text) {
 		if id.Cluster == in.Cluster && id.Kind != kopsspec.KindCluster {
 			documents = append(documents, document{Identity: id, file: templates.OutputName(in.Config), unit: u.Path})
 		}

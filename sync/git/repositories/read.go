@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// document is the file as it is written.
+// document is the YAML schema of the file.
 type document struct {
 	APIVersion   string  `yaml:"apiVersion"`
 	Kind         string  `yaml:"kind"`
@@ -41,11 +41,11 @@ type ref struct {
 	Commit string `yaml:"commit"`
 }
 
-// reader collects the problems with where they stand.
+// reader validates the file and collects problems with their positions.
 type reader struct{ kopsspec.Report }
 
-// Read decodes the file of that name. With any problem there are no repositories: one that is left out would
-// go unwatched.
+// Read parses and validates data; file is its name for messages. If there is any problem, no repositories are returned,
+// because a partial list would leave some of them unwatched.
 func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	r := &reader{}
 	var doc document
@@ -53,14 +53,14 @@ func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	if len(r.Problems) > 0 {
 		return nil, r.Problems
 	}
-	all := r.check(doc)
+	all := r.parseDocument(doc)
 	if len(r.Problems) > 0 {
 		return nil, r.Problems
 	}
 	return all, nil
 }
 
-func (r *reader) check(doc document) []Repository {
+func (r *reader) parseDocument(doc document) []Repository {
 	r.Expect("Repositories", doc.APIVersion, doc.Kind)
 	if len(doc.Repositories) == 0 {
 		r.Errorf("repositories", "there is none; name one at least")
@@ -73,21 +73,21 @@ func (r *reader) check(doc document) []Repository {
 		if names[e.Name] {
 			r.Errorf(path+".name", "another repository is called %q, too", e.Name)
 		}
-		if other, twice := urls[e.URL]; twice {
+		if other, isDuplicate := urls[e.URL]; isDuplicate {
 			r.Errorf(path+".url", "%s is this repository, too; say under clusters which of them follow something else", other)
 		}
 		names[e.Name] = true
 		urls[e.URL] = e.Name
-		all = append(all, r.repository(path, e))
+		all = append(all, r.parseRepository(path, e))
 	}
 	return all
 }
 
-// nameShape is of what can be a folder and a part of an address anywhere.
-var nameShape = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+// validName matches names that are safe as a folder name and in a URL.
+var validName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-func (r *reader) repository(path string, e entry) Repository {
-	if !nameShape.MatchString(e.Name) {
+func (r *reader) parseRepository(path string, e entry) Repository {
+	if !validName.MatchString(e.Name) {
 		r.Errorf(path+".name", "%q is no name; write at most 63 lower-case letters, digits and dashes", e.Name)
 	}
 	if e.URL == "" {
@@ -102,11 +102,11 @@ func (r *reader) repository(path string, e entry) Repository {
 	}
 	return Repository{
 		Name: e.Name, Git: git, Path: e.Path, WebhookSecretFile: e.WebhookSecretFile, TrustedCommit: e.TrustedCommit,
-		Host: r.host(path+".host", e.Host), TokenFile: e.Git.TokenFile, Pins: r.pins(path+".clusters", e),
+		Host: r.validateHost(path+".host", e.Host), TokenFile: e.Git.TokenFile, Pins: r.parsePins(path+".clusters", e),
 	}
 }
 
-func (r *reader) host(path string, cfg host.Config) host.Config {
+func (r *reader) validateHost(path string, cfg host.Config) host.Config {
 	if cfg.Kind != "" && !slices.Contains(host.Kinds(), string(cfg.Kind)) {
 		r.Errorf(path+".kind", "%q is no Git host; write one of %s", cfg.Kind, strings.Join(host.Kinds(), ", "))
 	}
@@ -116,22 +116,22 @@ func (r *reader) host(path string, cfg host.Config) host.Config {
 	return cfg
 }
 
-// pins are the clusters that follow something else, by what they follow.
-func (r *reader) pins(path string, e entry) []Pin {
+// parsePins validates the per-cluster refs, and returns one Pin for each distinct branch, tag or commit.
+func (r *reader) parsePins(path string, e entry) []Pin {
 	var pins []Pin
 	for _, name := range slices.Sorted(maps.Keys(e.Clusters)) {
-		at := e.Clusters[name]
-		git := gitrepo.Config{URL: e.URL, Branch: at.Branch, Tag: at.Tag, Commit: at.Commit}
+		target := e.Clusters[name]
+		git := gitrepo.Config{URL: e.URL, Branch: target.Branch, Tag: target.Tag, Commit: target.Commit}
 		if err := git.Check(); err != nil {
 			r.Errorf(kopsspec.Join(path, name), "%v", err)
 		}
-		if at == (ref{}) {
+		if target == (ref{}) {
 			r.Errorf(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
 		}
-		i := slices.IndexFunc(pins, func(p Pin) bool { return at == ref{p.Branch, p.Tag, p.Commit} })
+		i := slices.IndexFunc(pins, func(p Pin) bool { return target == ref{p.Branch, p.Tag, p.Commit} })
 		if i < 0 {
 			i = len(pins)
-			pins = append(pins, Pin{Branch: at.Branch, Tag: at.Tag, Commit: at.Commit})
+			pins = append(pins, Pin{Branch: target.Branch, Tag: target.Tag, Commit: target.Commit})
 		}
 		pins[i].Clusters = append(pins[i].Clusters, name)
 	}

@@ -1,7 +1,7 @@
-// Package repositories answers: which repositories does one service watch, and what of each?
+// Package repositories parses the configuration file that lists the repositories a service watches.
 //
-// Start with [Read]. It decodes the file that an operator gives to the service, and names all that is wrong with it at
-// once. The file names secrets, and never holds them.
+// Start with [Read], which reports all problems of the file at once. The file refers to secrets by path and never contains
+// them.
 package repositories
 
 import (
@@ -11,34 +11,34 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// Repository is one that is watched.
+// Repository is the configuration of one watched repository.
 type Repository struct {
-	// Name tells it from the others: it is a folder of the state folder, and where its webhooks arrive.
+	// Name is unique. It names the repository's subfolder of the state folder, and is part of its webhook URL.
 	Name string
-	Git  gitrepo.Config // without a folder
-	// TokenFile holds the token that Git's own requests are made with; empty for that of the host.
+	Git  gitrepo.Config // Dir is not set
+	// TokenFile contains the token for fetches and pushes. If it is empty, the credential of Host is used.
 	TokenFile string
 	// Path of the folder that holds the clusters; empty for all of it.
 	Path string
 	Host host.Config
-	// WebhookSecretFile holds what webhooks are signed with; empty if none are heard.
+	// WebhookSecretFile contains the webhook secret. If it is empty, webhooks are disabled.
 	WebhookSecretFile string
-	// TrustedCommit is the one from which on commits must be signed; empty for the first that is seen.
+	// TrustedCommit is the commit after which signatures are verified. If it is empty, the first commit seen is trusted.
 	TrustedCommit string
 	Pins          []Pin
 }
 
-// Pin is what some clusters of a repository follow rather than what the repository does.
+// Pin makes some clusters follow a different branch, tag or commit than the rest of the repository.
 type Pin struct {
 	// Branch, Tag and Commit are as in a gitrepo.Config.
 	Branch, Tag, Commit string
 	Clusters            []string // sorted
 }
 
-// Holds reports whether it is about the cluster.
+// Holds reports whether the pin applies to the cluster.
 func (p Pin) Holds(cluster string) bool { return slices.Contains(p.Clusters, cluster) }
 
-// At is the repository as the pin follows it.
+// At returns git with its branch, tag and commit replaced by those of the pin.
 func (p Pin) At(git gitrepo.Config) gitrepo.Config {
 	git.Branch = p.Branch
 	git.Tag = p.Tag

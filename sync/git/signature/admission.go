@@ -12,15 +12,14 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// Histories is the part of a repository that commits are judged by; gitrepo.Repo is one.
+// Histories is the repository access that a Verifier needs. [gitrepo.Repo] implements it.
 type Histories interface {
 	Since(older, newer string) (gitrepo.History, error)
 	File(commit, path string) ([]byte, error)
 	Holds(commit, older string) (bool, error)
 }
 
-// A Verifier decides up to which commit a branch is applied, by the signature policy of the commit that
-// was applied last.
+// A Verifier decides whether the head of a branch may be applied, using the signature policy of the last applied commit.
 type Verifier struct {
 	Histories Histories
 	// Units lists the clusters of a commit, so that a change of a shared file counts as a change of each that uses it. It may be nil.
@@ -29,32 +28,32 @@ type Verifier struct {
 	Now    func() time.Time
 }
 
-// Admission is what a Verifier says of a head.
+// Admission is the result of [Verifier.Admit].
 type Admission struct {
-	// Commit is the one that counts: the head, or the last applied one where the head is refused.
+	// Commit is the commit to apply: the head, or the last applied commit if the head is refused.
 	Commit  string
-	InForce bool // whether signatures were asked for
+	InForce bool // whether signatures were required
 	Verdict Verdict
-	// Commits is how many were judged.
+	// Commits is the number of new commits since the last applied one.
 	Commits int
 }
 
-// Admit judges the head of the branch and, unless it is refused, makes it the one to be applied. The
-// very first head is trusted: there is no earlier policy to judge it by.
+// Admit verifies the head of the branch and, unless it is refused, moves the anchor to it. The very first head is trusted,
+// because there is no earlier policy to check it against.
 func (v Verifier) Admit(head string) (Admission, error) {
-	next, problem, err := v.policy(head)
+	next, problem, err := v.readPolicy(head)
 	if err != nil {
 		return Admission{}, err
 	}
 	a := Admission{Commit: head, InForce: next.InForce()}
 	if last := v.Anchor.Commit; last != "" && last != head {
-		if a, err = v.judge(last, head, next); err != nil {
+		if a, err = v.checkHistory(last, head, next); err != nil {
 			return Admission{}, err
 		}
 	}
-	// An unreadable policy must not become the one that everything later is judged by.
+	// An invalid policy must not become the one that later commits are checked against.
 	if problem != "" && !a.Verdict.Refused {
-		a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", problem)}
+		a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", shortHash(head), "why", problem)}
 	}
 	if a.Verdict.Refused {
 		a.Commit = v.Anchor.Commit
@@ -63,10 +62,11 @@ func (v Verifier) Admit(head string) (Admission, error) {
 	return a, v.Anchor.Move(head, next.InForce())
 }
 
-func (v Verifier) judge(last, head string, next Policy) (Admission, error) {
+// checkHistory checks the commits after last, up to head, against the policy of last. next is the policy at head.
+func (v Verifier) checkHistory(last, head string, next Policy) (Admission, error) {
 	history, err := v.Histories.Since(last, head)
 	if errors.Is(err, gitrepo.ErrTooLarge) {
-		return Admission{InForce: true, Verdict: Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", err)}}, nil
+		return Admission{InForce: true, Verdict: Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", shortHash(head), "why", err)}}, nil
 	}
 	if err != nil {
 		return Admission{}, err
@@ -75,16 +75,16 @@ func (v Verifier) judge(last, head string, next Policy) (Admission, error) {
 	if !a.InForce {
 		return a, nil
 	}
-	policy := Lost() // the last commit may not even be here any more
+	policy := Lost() // after a force-push, the last applied commit may be gone
 	if history.Descends {
-		if policy, err = v.trusted(last); err != nil {
+		if policy, err = v.readTrustedPolicy(last); err != nil {
 			return Admission{}, err
 		}
-		a.InForce = policy.InForce() // a commit that an operator named may have none
+		a.InForce = policy.InForce() // a commit that an operator pinned as trusted may have no policy
 	}
 	if history.Descends && policy.InForce() {
 		if err := v.addDependents(history.Additions, last, head); errors.Is(err, gitrepo.ErrTooLarge) {
-			a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", short(head), "why", err)}
+			a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", shortHash(head), "why", err)}
 			return a, nil
 		} else if err != nil {
 			return Admission{}, err
@@ -94,12 +94,13 @@ func (v Verifier) judge(last, head string, next Policy) (Admission, error) {
 	return a, nil
 }
 
-// addDependents adds to the paths of each commit a file of every cluster whose templates, values or ignore files it changes.
+// addDependents extends the paths of each commit. If a commit changes a cluster's templates, values or ignore files, the
+// cluster's own files count as changed too.
 func (v Verifier) addDependents(additions []gitrepo.Addition, last, head string) error {
 	if v.Units == nil {
 		return nil
 	}
-	before, _ := v.Units(last) // no later commit could repair an error here
+	before, _ := v.Units(last) // ignored: no later commit could fix an error in the last applied one
 	after, err := v.Units(head)
 	if err != nil && !errors.Is(err, gitrepo.ErrPathMissing) {
 		return err
@@ -120,17 +121,17 @@ func (v Verifier) addDependents(additions []gitrepo.Addition, last, head string)
 	return nil
 }
 
-// trusted is the policy of a commit that was applied, which was checked when it was.
-func (v Verifier) trusted(commit string) (Policy, error) {
-	policy, problem, err := v.policy(commit)
+// readTrustedPolicy returns the policy of an applied commit. It was validated then, so a problem with it is an error now.
+func (v Verifier) readTrustedPolicy(commit string) (Policy, error) {
+	policy, problem, err := v.readPolicy(commit)
 	if err == nil && problem != "" {
 		err = fmt.Errorf("signature policy of the trusted commit %.10s: %s", commit, problem)
 	}
 	return policy, err
 }
 
-// policy reads the signature policy of a commit, or the sentence that says why it cannot be gone by.
-func (v Verifier) policy(commit string) (Policy, string, error) {
+// readPolicy returns the signature policy of a commit. If the policy is invalid, it returns a description of the problem.
+func (v Verifier) readPolicy(commit string) (Policy, string, error) {
 	data, err := v.Histories.File(commit, File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Policy{}, "", nil
@@ -148,7 +149,7 @@ func (v Verifier) policy(commit string) (Policy, string, error) {
 	return policy, "", nil
 }
 
-// Praise says why a head is trusted.
+// Praise describes why the head was admitted. before is the previously applied commit, or "" if there was none.
 func (a Admission) Praise(before string) string {
 	switch {
 	case before == "":

@@ -6,13 +6,13 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// An Anchor is where trust stands: the last applied commit of one branch. It is in the service's state and not
-// in the repository, where any user who can push could move it.
+// An Anchor is the trust anchor of one branch: its last applied commit. It is stored in the service's state rather than in
+// the repository, where any user who can push could move it.
 type Anchor struct {
 	doc *state.Document
 	// Commit is the last applied one; empty before the first.
 	Commit string `json:"commit"`
-	// InForce reports that its policy was: without it a lost commit could turn signatures off.
+	// InForce is true if Commit has a signature policy. It is stored so that losing the commit cannot turn verification off.
 	InForce bool `json:"inForce"`
 	// Pinned is the commit that an operator named as trusted; naming it again changes nothing.
 	Pinned string `json:"pinned,omitempty"`
@@ -32,18 +32,18 @@ func (a *Anchor) Pin(commit string) error {
 	if commit == "" || commit == a.Pinned {
 		return nil
 	}
-	return a.write(Anchor{Commit: commit, InForce: true, Pinned: commit})
+	return a.save(Anchor{Commit: commit, InForce: true, Pinned: commit})
 }
 
-// Move makes the commit the last applied one.
+// Move records commit as the last applied one, and whether it has a signature policy.
 func (a *Anchor) Move(commit string, inForce bool) error {
 	if a.Commit == commit && a.InForce == inForce {
 		return nil
 	}
-	return a.write(Anchor{Commit: commit, InForce: inForce, Pinned: a.Pinned})
+	return a.save(Anchor{Commit: commit, InForce: inForce, Pinned: a.Pinned})
 }
 
-func (a *Anchor) write(next Anchor) error {
+func (a *Anchor) save(next Anchor) error {
 	if err := a.doc.Save(next); err != nil {
 		return fmt.Errorf("last applied commit: %w", err)
 	}

@@ -1,8 +1,7 @@
-// Package signature answers one question: was every commit of a push signed by an author who may change what it changes?
+// Package signature verifies that every commit of a push is signed by an author who may change the files that it changes.
 //
-// Start with [Policy.Judge], a pure function: commits come in as values, with the time at which they are judged. [Read]
-// (policy.go) makes the policy from quorate.yaml; ssh.go and openpgp.go know the two kinds of signatures. No key server
-// is asked.
+// Start with [Policy.Judge], a pure function of the commits and the current time. [Read] (policy.go) parses the policy from
+// quorate.yaml. ssh.go and openpgp.go verify the two kinds of signature. No key server is contacted.
 package signature
 
 import (
@@ -19,76 +18,75 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A Verdict is about a whole push: one commit that may not be applied holds all of it back, for a
-// later commit contains it.
+// A Verdict is the result for a whole push. One refused commit blocks the push, because later commits contain its changes.
 type Verdict struct {
 	Refused bool
 	Commit  string // the one that is refused
 	Reason  condition.Condition
 }
 
-// Judge decides about the history from the last applied commit to the head of a push, under the policy of the last
-// applied commit: so authors cannot grant themselves rights. Keys that next, the policy at the head, revokes or no longer has
-// are revoked at once. A policy that is not in force refuses nothing.
+// Judge checks the history from the last applied commit to head. p is the policy of the last applied commit, so authors
+// cannot grant themselves rights. next is the policy at head: keys that it revokes or removes are rejected immediately. If p
+// is not in force, nothing is refused.
 func (p Policy) Judge(applied, head string, history gitrepo.History, next Policy, now time.Time) Verdict {
 	if !p.InForce() {
 		return Verdict{}
 	}
 	if !history.Descends {
-		return Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.TrustedCommitGone, "commit", short(applied))}
+		return Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.TrustedCommitGone, "commit", shortHash(applied))}
 	}
 	for _, c := range history.Additions {
-		if objection := p.judge(c, next, now); objection.Code != "" {
-			return Verdict{Refused: true, Commit: c.Hash, Reason: objection}
+		if refusal := p.checkCommit(c, next, now); refusal.Code != "" {
+			return Verdict{Refused: true, Commit: c.Hash, Reason: refusal}
 		}
 	}
 	return Verdict{}
 }
 
-func short(commit string) string { return fmt.Sprintf("%.10s", commit) }
+func shortHash(commit string) string { return fmt.Sprintf("%.10s", commit) }
 
-// identity is who a signature is by: all the names that its key goes by.
+// identity is the signer of a commit, with all the names that the policy has for the key.
 type identity struct {
 	names []string
-	// keys are fingerprints of everything that, revoked, takes the signature's worth.
+	// keys are the fingerprints of the signing key and related keys. Revoking any of them invalidates the signature.
 	keys []string
 }
 
 func (i identity) String() string { return strings.Join(i.names, ", ") }
 
-// judge returns why the commit is refused; zero if it is not.
-func (p Policy) judge(c gitrepo.Addition, next Policy, now time.Time) condition.Condition {
-	commit := short(c.Hash)
+// checkCommit returns the reason to refuse a commit, or the zero Condition if the commit is accepted.
+func (p Policy) checkCommit(c gitrepo.Addition, next Policy, now time.Time) condition.Condition {
+	commit := shortHash(c.Hash)
 	if strings.TrimSpace(c.Signature) == "" {
 		return condition.Of(condition.CommitUnsigned, "commit", commit)
 	}
-	who, err := p.verify(c, now)
+	signer, err := p.verifyCommit(c, now)
 	if err != nil {
 		return condition.Of(condition.SignatureRefused, "commit", commit, "why", err)
 	}
-	for _, key := range who.keys {
+	for _, key := range signer.keys {
 		if p.revoked[key] || next.revoked[key] {
-			return condition.Of(condition.SigningKeyRevoked, "commit", commit, "signer", who)
+			return condition.Of(condition.SigningKeyRevoked, "commit", commit, "key", "a revoked key of "+signer.String())
 		}
 	}
-	// An operator who finds a stolen key may as well take its line away as list it.
-	if _, err := next.verify(c, now); next.InForce() && err != nil {
-		return condition.Of(condition.SigningKeyRemoved, "commit", commit, "signer", who)
+	// An operator may respond to a stolen key by removing it instead of revoking it.
+	if _, err := next.verifyCommit(c, now); next.InForce() && err != nil {
+		return condition.Of(condition.SigningKeyRevoked, "commit", commit, "key", "a key of "+signer.String()+" that the same push removes")
 	}
-	if len(c.Paths) == 0 && !slices.ContainsFunc(p.rules, func(r rule) bool { return r.allows(who) }) {
-		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", "anything")
+	if len(c.Paths) == 0 && !slices.ContainsFunc(p.rules, func(r rule) bool { return r.allows(signer) }) {
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", signer, "path", "anything")
 	}
 	for _, path := range c.Paths {
-		if objection := p.may(who, commit, path); objection.Code != "" {
-			return objection
+		if refusal := p.checkPath(signer, commit, path); refusal.Code != "" {
+			return refusal
 		}
 	}
 	return condition.Condition{}
 }
 
-// verify finds out whose signature it is. The key must be good when the commit says it was made,
-// and still be good now: the thief of an expired key can write any time into a commit.
-func (p Policy) verify(c gitrepo.Addition, now time.Time) (identity, error) {
+// verifyCommit verifies the signature and returns the signer. The key must be valid both at the commit's date and now,
+// because an attacker with an expired key can backdate a commit.
+func (p Policy) verifyCommit(c gitrepo.Addition, now time.Time) (identity, error) {
 	switch {
 	case strings.HasPrefix(c.Signature, sshArmorBegin):
 		return p.verifySSH(c, now)
@@ -98,26 +96,27 @@ func (p Policy) verify(c gitrepo.Addition, now time.Time) (identity, error) {
 	return identity{}, errors.New("has a signature of a kind that is not read; sign with SSH or OpenPGP")
 }
 
-// may says nothing if the signer may change the path.
-func (p Policy) may(who identity, commit, path string) condition.Condition {
+// checkPath returns the reason why signer may not change path, or the zero Condition if the change is allowed.
+func (p Policy) checkPath(signer identity, commit, path string) condition.Condition {
 	shown := strings.Trim(strconv.Quote(path), `"`)
-	if p.guards(path) {
-		if !slices.ContainsFunc(p.rules, func(r rule) bool { return !r.allows(who) }) {
+	if p.isProtectedPolicyFile(path) {
+		inEveryRule := !slices.ContainsFunc(p.rules, func(r rule) bool { return !r.allows(signer) })
+		if inEveryRule {
 			return condition.Condition{}
 		}
-		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", shown+": it says who may sign, so its signer must be in every rule")
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", signer, "path", shown+": it says who may sign, so its signer must be in every rule")
 	}
 	r, covered := p.ruleFor(path)
 	switch {
 	case !covered:
 		return condition.Of(condition.PathWithoutSigner, "commit", commit, "path", shown)
-	case !r.allows(who):
-		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", who, "path", shown)
+	case !r.allows(signer):
+		return condition.Of(condition.SignerNotAllowed, "commit", commit, "signer", signer, "path", shown)
 	}
 	return condition.Condition{}
 }
 
-// ruleFor is the last rule that matches, as in CODEOWNERS.
+// ruleFor returns the last rule that matches path, as in CODEOWNERS.
 func (p Policy) ruleFor(path string) (rule, bool) {
 	for _, r := range slices.Backward(p.rules) {
 		if pathpattern.Match(r.path, path) {
@@ -127,21 +126,21 @@ func (p Policy) ruleFor(path string) (rule, bool) {
 	return rule{}, false
 }
 
-// guards reports whether the path is one from which the policy is read and no rule names it outright:
-// a rule for ** must not let signers grant themselves the rest.
-func (p Policy) guards(path string) bool {
+// isProtectedPolicyFile reports whether the policy is read from path and no rule names that exact path. A wildcard rule must
+// not let its signers edit the policy and grant themselves more rights.
+func (p Policy) isProtectedPolicyFile(path string) bool {
 	named := slices.ContainsFunc(p.rules, func(r rule) bool { return r.path == path })
 	return slices.Contains(p.sources, path) && !named
 }
 
-func (r rule) allows(who identity) bool {
+func (r rule) allows(signer identity) bool {
 	return slices.ContainsFunc(r.signers, func(pattern string) bool {
-		return slices.ContainsFunc(who.names, func(name string) bool { return matches(pattern, name) })
+		return slices.ContainsFunc(signer.names, func(name string) bool { return matchesPattern(pattern, name) })
 	})
 }
 
-// matches is OpenSSH's idea of a pattern: * and ? stand for any characters.
-func matches(pattern, name string) bool {
+// matchesPattern matches name against an OpenSSH pattern, in which * is any text and ? is any one character.
+func matchesPattern(pattern, name string) bool {
 	quoted := strings.NewReplacer(`\*`, `.*`, `\?`, `.`).Replace(regexp.QuoteMeta(pattern))
 	re, err := regexp.Compile(`(?s)^(?:` + quoted + `)$`)
 	return err == nil && re.MatchString(name)

@@ -25,11 +25,11 @@ type pgpSigner struct {
 	entity *openpgp.Entity
 }
 
-// strong are the hashes that a signature may be made with; what is left out can be forged, or soon.
-var strong = []crypto.Hash{crypto.SHA256, crypto.SHA384, crypto.SHA512, crypto.SHA3_256, crypto.SHA3_512}
+// strongHashes are the hash algorithms that a signature may use. The others are broken or nearly so.
+var strongHashes = []crypto.Hash{crypto.SHA256, crypto.SHA384, crypto.SHA512, crypto.SHA3_256, crypto.SHA3_512}
 
-// readKey reads one public key, armored.
-func readKey(text string) (*openpgp.Entity, error) {
+// parsePGPKey parses exactly one armored public key.
+func parsePGPKey(text string) (*openpgp.Entity, error) {
 	entities, err := openpgp.ReadArmoredKeyRing(strings.NewReader(text))
 	switch {
 	case err != nil:
@@ -44,14 +44,15 @@ func readKey(text string) (*openpgp.Entity, error) {
 	return entities[0], nil
 }
 
+// verifyOpenPGP verifies an OpenPGP signature and returns the first signer whose key accepts it.
 func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, error) {
 	sig, signedAt, err := readPGPSignature(c.Signature)
 	if err != nil {
 		return identity{}, errUnreadable
 	}
-	fault := errors.New("is signed with an OpenPGP key that is not among the allowed signers")
+	rejection := errors.New("is signed with an OpenPGP key that is not among the allowed signers")
 	for _, s := range p.pgp {
-		// The key must be good then and now, like those of SSH.
+		// As with SSH, the key must be valid both at the commit's date and now.
 		for _, t := range []time.Time{c.When, now} {
 			if err = s.verifySignature(c.Signed, sig, signedAt, t); err != nil {
 				break
@@ -60,11 +61,11 @@ func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, erro
 		if err == nil {
 			return identity{[]string{s.name}, s.fingerprints()}, nil
 		}
-		if !errors.Is(err, errOther) {
-			fault = err
+		if !errors.Is(err, errKeyMismatch) {
+			rejection = err
 		}
 	}
-	return identity{}, fault
+	return identity{}, rejection
 }
 
 // readPGPSignature unpacks the armor, which must hold one signature and nothing else. It also returns the signature's time.
@@ -73,8 +74,8 @@ func readPGPSignature(text string) (data []byte, signedAt time.Time, err error) 
 	if err != nil || block.Type != openpgp.SignatureType {
 		return nil, signedAt, errUnreadable
 	}
-	const most = 64 << 10
-	if data, err = io.ReadAll(io.LimitReader(block.Body, most)); err != nil {
+	const maxBytes = 64 << 10
+	if data, err = io.ReadAll(io.LimitReader(block.Body, maxBytes)); err != nil {
 		return nil, signedAt, err
 	}
 	packets := packet.NewReader(bytes.NewReader(data))
@@ -96,14 +97,14 @@ func (s pgpSigner) verifySignature(signed, signature []byte, signedAt, at time.T
 	sig, _, err := openpgp.VerifyDetachedSignature(openpgp.EntityList{s.entity}, bytes.NewReader(signed), bytes.NewReader(signature), &packet.Config{Time: func() time.Time { return asOf }})
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
-		return errOther
+		return errKeyMismatch
 	case errors.Is(err, pgperrors.ErrKeyExpired), errors.Is(err, pgperrors.ErrSignatureExpired):
 		return fmt.Errorf("is signed with a key of %s that had expired on %s", s.name, asOf.UTC().Format(time.DateTime))
 	case errors.Is(err, pgperrors.ErrKeyRevoked):
 		return fmt.Errorf("is signed with a revoked key of %s", s.name)
 	case err != nil:
 		return errForged
-	case !slices.Contains(strong, sig.Hash):
+	case !slices.Contains(strongHashes, sig.Hash):
 		return errors.New("is signed with an algorithm or a key that is too weak")
 	case at.Before(s.entity.PrimaryKey.CreationTime):
 		return fmt.Errorf("says that it was made before the key of %s was", s.name)
@@ -111,7 +112,7 @@ func (s pgpSigner) verifySignature(signed, signature []byte, signedAt, at time.T
 	return nil
 }
 
-// fingerprints are those of the key and its subkeys, in lower-case hexadecimal.
+// fingerprints returns the fingerprints of the key and its subkeys, in lower-case hexadecimal.
 func (s pgpSigner) fingerprints() []string {
 	all := []string{hex.EncodeToString(s.entity.PrimaryKey.Fingerprint)}
 	for _, sub := range s.entity.Subkeys {
@@ -120,8 +121,9 @@ func (s pgpSigner) fingerprints() []string {
 	return all
 }
 
-// withdrawn are the fingerprints of what the key's owner has revoked, by the key itself.
-func (s pgpSigner) withdrawn() []string {
+// revokedFingerprints returns the fingerprints that the key's own revocation signatures revoke. A revoked primary key also
+// revokes its subkeys.
+func (s pgpSigner) revokedFingerprints() []string {
 	if len(s.entity.Revocations) > 0 {
 		return s.fingerprints()
 	}

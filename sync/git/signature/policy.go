@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/internal/pathpattern"
 )
 
-// File is where the policy stands, at the root of the repository, beside the other rules.
+// File is the path of the file that contains the signature policy, along with the repository's other rules.
 const File = "quorate.yaml"
 
-// A Policy says who may sign for what. The zero value is not in force, and refuses nothing.
+// A Policy defines which signers may change which paths. The zero value is not in force and refuses nothing.
 type Policy struct {
-	ssh     []allowed
+	ssh     []allowedSigner
 	pgp     []pgpSigner
 	rules   []rule
 	revoked map[string]bool // fingerprints
@@ -30,7 +30,7 @@ type rule struct {
 // InForce reports whether there is a policy at all.
 func (p Policy) InForce() bool { return p.lost || len(p.rules) > 0 }
 
-// Lost is a policy that is known to have been in force and cannot be read any more. It allows nothing.
+// Lost returns the stand-in for a policy that was in force but can no longer be read. It allows nothing.
 func Lost() Policy { return Policy{lost: true} }
 
 // document is the part of quorate.yaml about signatures; see docs/how-to/require-signed-commits.md.
@@ -54,8 +54,8 @@ type allowDocument struct {
 	Signers []string `yaml:"signers" doc:"patterns of signers"`
 }
 
-// Read makes the policy of a quorate.yaml, none if it says nothing of signatures. file reads the
-// files that it names, from the same commit. With any problem the policy must not be gone by.
+// Read parses the policy in a quorate.yaml. It returns the zero Policy if there is no signatures section. file reads the
+// files that the policy refers to, from the same commit. If there are problems, the policy must not be used.
 func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desired.Problem) {
 	var doc struct {
 		Signatures document `yaml:"signatures"`
@@ -65,7 +65,7 @@ func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desire
 		return Policy{}, problems
 	}
 	r := &reader{kopsspec.Report{Source: section}, file}
-	p := r.policy(doc.Signatures)
+	p := r.parsePolicy(doc.Signatures)
 	if len(r.Problems) > 0 {
 		return Policy{}, r.Problems
 	}
@@ -74,74 +74,74 @@ func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desire
 
 type reader struct {
 	kopsspec.Report
-	file func(path string) ([]byte, error)
+	readFile func(path string) ([]byte, error)
 }
 
-// text is what is written inline, or the file that is named instead; place is where its first line
-// stands, for problems with one of its lines.
-func (r *reader) text(path, inline, name string, sources *[]string) (text string, place lines) {
+// readInlineOrFile returns the inline text of the field at path or, if name is set, the content of that file. It adds the
+// file to sources. origin locates the text for error messages.
+func (r *reader) readInlineOrFile(path, inline, name string, sources *[]string) (text string, origin textOrigin) {
 	if inline != "" && name != "" {
 		r.Errorf(path, "it is written here and in a file; keep one")
 	}
 	if name == "" {
-		return inline, lines{file: File, before: r.TextLine(path) - 1, path: path}
+		return inline, textOrigin{file: File, lineOffset: r.TextLine(path) - 1, path: path}
 	}
-	data, err := r.file(name)
+	data, err := r.readFile(name)
 	if err != nil {
 		r.Errorf(path+"File", "%s cannot be read: %v", name, err)
-		return "", lines{}
+		return "", textOrigin{}
 	}
 	*sources = append(*sources, name)
-	return string(data), lines{file: name}
+	return string(data), textOrigin{file: name}
 }
 
-// lines says where a line of a text stands.
-type lines struct {
-	file   string
-	before int
-	path   string
+// textOrigin locates a multi-line text: its file, the number of lines before it, and its YAML path if it is inline.
+type textOrigin struct {
+	file       string
+	lineOffset int
+	path       string
 }
 
-func (r *reader) lineProblem(l lines, line int, message string) {
-	r.Problems = append(r.Problems, desired.Problem{File: l.file, Line: l.before + line, Column: 1, Path: l.path, Severity: desired.Error, Message: message})
+func (r *reader) addLineProblem(origin textOrigin, line int, message string) {
+	r.Problems = append(r.Problems, desired.Problem{File: origin.file, Line: origin.lineOffset + line, Column: 1, Path: origin.path, Severity: desired.Error, Message: message})
 }
 
-func (r *reader) policy(doc document) Policy {
+func (r *reader) parsePolicy(doc document) Policy {
 	p := Policy{revoked: map[string]bool{}, sources: []string{File}}
-	text, place := r.text("signatures.allowedSigners", doc.AllowedSigners, doc.AllowedSignersFile, &p.sources)
-	p.ssh = r.allowedSigners(text, place)
-	text, place = r.text("signatures.revokedKeys", doc.RevokedKeys, doc.RevokedKeysFile, &p.sources)
-	r.revokedKeys(text, place, p.revoked)
+	text, origin := r.readInlineOrFile("signatures.allowedSigners", doc.AllowedSigners, doc.AllowedSignersFile, &p.sources)
+	p.ssh = r.parseAllowedSigners(text, origin)
+	text, origin = r.readInlineOrFile("signatures.revokedKeys", doc.RevokedKeys, doc.RevokedKeysFile, &p.sources)
+	r.parseRevokedKeys(text, origin, p.revoked)
 	for i, k := range doc.OpenPGP {
-		r.openPGP(fmt.Sprintf("signatures.openpgp[%d]", i), k, &p)
+		r.addPGPSigner(fmt.Sprintf("signatures.openpgp[%d]", i), k, &p)
 	}
 	if len(doc.Allow) == 0 {
 		r.Errorf("signatures.allow", "no signer may change anything; write which signers may change which paths")
 	}
 	for i, a := range doc.Allow {
-		r.rule(fmt.Sprintf("signatures.allow[%d]", i), a, &p)
+		r.addRule(fmt.Sprintf("signatures.allow[%d]", i), a, &p)
 	}
 	return p
 }
 
-func (r *reader) openPGP(path string, k keyDocument, p *Policy) {
+func (r *reader) addPGPSigner(path string, k keyDocument, p *Policy) {
 	if k.Name == "" {
 		r.Errorf(path+".name", "the key needs the name by which rules call its owner")
 	}
-	text, _ := r.text(path+".key", k.Key, k.KeyFile, &p.sources)
-	entity, err := readKey(text)
+	text, _ := r.readInlineOrFile(path+".key", k.Key, k.KeyFile, &p.sources)
+	entity, err := parsePGPKey(text)
 	if err != nil {
 		r.Errorf(path+".key", "%v", err)
 		return
 	}
 	s := pgpSigner{k.Name, entity}
 	p.pgp = append(p.pgp, s)
-	for _, fingerprint := range s.withdrawn() {
+	for _, fingerprint := range s.revokedFingerprints() {
 		p.revoked[fingerprint] = true
 	}
 }
 
-func (r *reader) rule(path string, a allowDocument, p *Policy) {
+func (r *reader) addRule(path string, a allowDocument, p *Policy) {
 	if err := pathpattern.Check(a.Path); err != nil {
 		r.Errorf(path+".path", "%q %v", a.Path, err)
 	}
@@ -149,22 +149,22 @@ func (r *reader) rule(path string, a allowDocument, p *Policy) {
 		r.Errorf(path+".signers", "no signer may change %s; name who may", a.Path)
 	}
 	for i, name := range a.Signers {
-		if !p.knows(name) {
+		if !p.hasKeyFor(name) {
 			r.Errorf(fmt.Sprintf("%s.signers[%d]", path, i), "%q has no key here", name)
 		}
 	}
 	p.rules = append(p.rules, rule{a.Path, a.Signers})
 }
 
-// knows reports whether a rule's signer can ever match: a name or a pattern of names, or a user for
-// whom an authority vouches.
-func (p Policy) knows(signer string) bool {
+// hasKeyFor reports whether a rule's signer pattern can ever match: it matches the name of a key, or is a user that a
+// certificate authority may certify.
+func (p Policy) hasKeyFor(signer string) bool {
 	for _, a := range p.ssh {
 		for _, principal := range a.principals {
-			if matches(signer, principal) || a.authority && anyMatches(a.principals, signer) {
+			if matchesPattern(signer, principal) || a.authority && matchesPatternList(a.principals, signer) {
 				return true
 			}
 		}
 	}
-	return slices.ContainsFunc(p.pgp, func(s pgpSigner) bool { return matches(signer, s.name) })
+	return slices.ContainsFunc(p.pgp, func(s pgpSigner) bool { return matchesPattern(signer, s.name) })
 }

@@ -82,7 +82,7 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 	got := map[string]string{}
 	for _, name := range []string{"ada@example.com", "bob@example.com", "eve@sre.example.com"} {
 		for _, path := range []string{"README.md", "clusters/prod/a/b.yaml", "clusters/prod/README.md", File} {
-			if p.may(identity{names: []string{name}}, "c1", path).Code == "" {
+			if p.checkPath(identity{names: []string{name}}, "c1", path).Code == "" {
 				got[path] += name + " "
 			}
 		}
@@ -96,10 +96,10 @@ func TestTheLastRuleThatMatchesDecides(t *testing.T) {
 		t.Errorf("who may (-want +got):\n%s", d)
 	}
 	named := Policy{sources: p.sources, rules: append(p.rules, rule{File, []string{"ada@example.com"}})}
-	if says := named.may(identity{names: []string{"ada@example.com"}}, "c1", File); says.Code != "" {
+	if says := named.checkPath(identity{names: []string{"ada@example.com"}}, "c1", File); says.Code != "" {
 		t.Errorf("a rule names her for it: %s", says)
 	}
-	if says := (Policy{rules: p.rules[1:]}).may(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner || says.Cause() != "commit c1 changes x, and no rule says who may" {
+	if says := (Policy{rules: p.rules[1:]}).checkPath(identity{names: []string{"ada@example.com"}}, "c1", "x"); says.Code != condition.PathWithoutSigner || says.Cause() != "commit c1 changes x, and no rule says who may" {
 		t.Errorf("without a rule: %q", says)
 	}
 }
@@ -112,11 +112,11 @@ func TestPatternsAreOpenSSHs(t *testing.T) {
 		{"*", "", true}, {"a*", "abc", true}, {"a?c", "abc", true}, {"a?c", "ac", false}, {"*@example.com", "ada@example.com", true},
 		{"*@example.com", "ada@example.com.evil.org", false}, {"", "a", false}, {"a*b*c", "a-b-b-c", true}, {"a", "ab", false},
 	} {
-		if got := matches(c.pattern, c.name); got != c.want {
+		if got := matchesPattern(c.pattern, c.name); got != c.want {
 			t.Errorf("%q matches %q: %t", c.pattern, c.name, got)
 		}
 	}
-	if anyMatches([]string{"*@example.com", "!eve@example.com"}, "eve@example.com") {
+	if matchesPatternList([]string{"*@example.com", "!eve@example.com"}, "eve@example.com") {
 		t.Error("what is negated matches")
 	}
 }

@@ -23,14 +23,14 @@ const (
 	sshArmorBegin = "-----BEGIN SSH SIGNATURE-----"
 	sshArmorEnd   = "-----END SSH SIGNATURE-----"
 	sshMagic      = "SSHSIG"
-	gitNamespace  = "git" // what git signs in, so that a signature of a file is none of a commit
+	gitNamespace  = "git" // prevents a file's signature from being reused for a commit
 	maxSSHSig     = 64 << 10
 	minRSABits    = 2048
 )
 
 var errUnreadable = errors.New("has a signature that cannot be read")
 
-// sshSig is the signature after its magic.
+// sshSig is the wire format of an SSH signature, after the magic prefix.
 type sshSig struct {
 	Version   uint32
 	PublicKey []byte
@@ -58,8 +58,8 @@ func parseSSHSig(text string) (sshSig, error) {
 	return s, nil
 }
 
-// check verifies that the key made the signature over the message.
-func (s sshSig) check(key ssh.PublicKey, message []byte) error {
+// verify checks that key made the signature over message, for git and with a strong algorithm.
+func (s sshSig) verify(key ssh.PublicKey, message []byte) error {
 	hash := map[string]crypto.Hash{"sha256": crypto.SHA256, "sha512": crypto.SHA512}[s.Hash]
 	if hash == 0 || s.Namespace != gitNamespace {
 		return fmt.Errorf("has a signature made for %q with %q, and not for git", s.Namespace, s.Hash)
@@ -68,7 +68,7 @@ func (s sshSig) check(key ssh.PublicKey, message []byte) error {
 	if err := ssh.Unmarshal(s.Signature, &sig); err != nil {
 		return errUnreadable
 	}
-	if weak(key) || sig.Format == ssh.KeyAlgoRSA {
+	if isWeakKey(key) || sig.Format == ssh.KeyAlgoRSA {
 		return errors.New("is signed with an algorithm or a key that is too weak")
 	}
 	h := hash.New()
@@ -77,7 +77,7 @@ func (s sshSig) check(key ssh.PublicKey, message []byte) error {
 		Namespace, Reserved, Hash string
 		Sum                       []byte
 	}{s.Namespace, s.Reserved, s.Hash, h.Sum(nil)})...)
-	if key.Verify(signed, &sig) != nil || !present(key, sig) {
+	if key.Verify(signed, &sig) != nil || !hasUserPresence(key, sig) {
 		return errForged
 	}
 	return nil
@@ -85,7 +85,8 @@ func (s sshSig) check(key ssh.PublicKey, message []byte) error {
 
 var errForged = errors.New("has a signature that does not fit it: it was changed after it was signed, or the signature is another commit's")
 
-func weak(key ssh.PublicKey) bool {
+// isWeakKey reports whether key is a DSA key, or an RSA key with fewer than minRSABits.
+func isWeakKey(key ssh.PublicKey) bool {
 	if cert, ok := key.(*ssh.Certificate); ok {
 		key = cert.Key
 	}
@@ -100,16 +101,16 @@ func weak(key ssh.PublicKey) bool {
 	return false
 }
 
-// present requires of security keys the proof that the user touched them: the first bit of the flags
-// that follow the signature (OpenSSH's PROTOCOL.u2f).
-func present(key ssh.PublicKey, sig ssh.Signature) bool {
+// hasUserPresence reports whether the user touched the security key, which is the first bit of the flags after the signature
+// (OpenSSH's PROTOCOL.u2f). It is true for keys that are not security keys.
+func hasUserPresence(key ssh.PublicKey, sig ssh.Signature) bool {
 	if !strings.HasPrefix(key.Type(), "sk-") {
 		return true
 	}
 	return len(sig.Rest) > 0 && sig.Rest[0]&1 == 1
 }
 
-// verifySSH finds the line of the allowed signers that the signature is good for.
+// verifySSH verifies an SSH signature, and returns the combined identity from all allowed signers that accept its key.
 func (p Policy) verifySSH(c gitrepo.Addition, now time.Time) (identity, error) {
 	s, err := parseSSHSig(c.Signature)
 	if err != nil {
@@ -119,80 +120,81 @@ func (p Policy) verifySSH(c gitrepo.Addition, now time.Time) (identity, error) {
 	if err != nil {
 		return identity{}, errUnreadable
 	}
-	if err := s.check(key, c.Signed); err != nil {
+	if err := s.verify(key, c.Signed); err != nil {
 		return identity{}, err
 	}
-	fault := fmt.Errorf("is signed with a key that is not among the allowed signers: %s", ssh.FingerprintSHA256(key))
-	var who identity
+	rejection := fmt.Errorf("is signed with a key that is not among the allowed signers: %s", ssh.FingerprintSHA256(key))
+	var signer identity
 	for _, a := range p.ssh {
-		found, err := a.accepts(key, c.When, now)
+		found, err := a.identify(key, c.When, now)
 		if err == nil {
-			who.names = append(who.names, found.names...)
-			who.keys = append(who.keys, found.keys...)
-		} else if !errors.Is(err, errOther) {
-			fault = err
+			signer.names = append(signer.names, found.names...)
+			signer.keys = append(signer.keys, found.keys...)
+		} else if !errors.Is(err, errKeyMismatch) {
+			rejection = err
 		}
 	}
-	if len(who.names) == 0 {
-		return identity{}, fault
+	if len(signer.names) == 0 {
+		return identity{}, rejection
 	}
-	return who, nil
+	return signer, nil
 }
 
-// allowed is one line of an allowed signers file; see ssh-keygen(1), ALLOWED SIGNERS.
-type allowed struct {
-	principals    []string // patterns; ! in front takes away
-	key           ssh.PublicKey
-	authority     bool
-	namespaces    []string // patterns; none means all
-	after, before time.Time
+// allowedSigner is one line of an allowed signers file; see ssh-keygen(1), ALLOWED SIGNERS.
+type allowedSigner struct {
+	principals              []string // patterns; a leading ! negates
+	key                     ssh.PublicKey
+	authority               bool
+	namespaces              []string // patterns; none means all
+	validAfter, validBefore time.Time
 }
 
-// errOther says that a line is about another key.
-var errOther = errors.New("another key")
+// errKeyMismatch means that an allowed signer has a different key than the signature.
+var errKeyMismatch = errors.New("another key")
 
-// accepts returns who the key is, by this line.
-func (a allowed) accepts(key ssh.PublicKey, when, now time.Time) (identity, error) {
-	cert, certified := key.(*ssh.Certificate)
-	if certified != a.authority {
-		return identity{}, errOther
+// identify returns the identity that this line gives key, which must be valid at both committedAt and now. It returns
+// errKeyMismatch if the line is for another key.
+func (a allowedSigner) identify(key ssh.PublicKey, committedAt, now time.Time) (identity, error) {
+	cert, isCertificate := key.(*ssh.Certificate)
+	if isCertificate != a.authority {
+		return identity{}, errKeyMismatch
 	}
 	names := a.principals
 	keys := []string{ssh.FingerprintSHA256(key)}
-	if certified {
+	if isCertificate {
 		if !bytes.Equal(cert.SignatureKey.Marshal(), a.key.Marshal()) {
-			return identity{}, errOther
+			return identity{}, errKeyMismatch
 		}
 		var err error
-		if names, err = a.certified(cert, when, now); err != nil {
+		if names, err = a.certifiedPrincipals(cert, committedAt, now); err != nil {
 			return identity{}, err
 		}
 		keys = append(keys, ssh.FingerprintSHA256(cert.Key), ssh.FingerprintSHA256(a.key))
 	} else if !bytes.Equal(key.Marshal(), a.key.Marshal()) {
-		return identity{}, errOther
+		return identity{}, errKeyMismatch
 	}
-	who := identity{names, keys}
-	if len(a.namespaces) > 0 && !anyMatches(a.namespaces, gitNamespace) {
-		return identity{}, fmt.Errorf("is signed with a key of %s that is not for git", who)
+	signer := identity{names, keys}
+	if len(a.namespaces) > 0 && !matchesPatternList(a.namespaces, gitNamespace) {
+		return identity{}, fmt.Errorf("is signed with a key of %s that is not for git", signer)
 	}
-	for _, t := range []time.Time{when, now} {
-		if !a.after.IsZero() && t.Before(a.after) {
-			return identity{}, fmt.Errorf("is signed with a key of %s that is good only from %s", who, a.after.UTC().Format(time.DateTime))
+	for _, t := range []time.Time{committedAt, now} {
+		if !a.validAfter.IsZero() && t.Before(a.validAfter) {
+			return identity{}, fmt.Errorf("is signed with a key of %s that is good only from %s", signer, a.validAfter.UTC().Format(time.DateTime))
 		}
-		if !a.before.IsZero() && !t.Before(a.before) {
-			return identity{}, fmt.Errorf("is signed with a key of %s that expired on %s", who, a.before.UTC().Format(time.DateTime))
+		if !a.validBefore.IsZero() && !t.Before(a.validBefore) {
+			return identity{}, fmt.Errorf("is signed with a key of %s that expired on %s", signer, a.validBefore.UTC().Format(time.DateTime))
 		}
 	}
-	return who, nil
+	return signer, nil
 }
 
-// certified are the principals of a certificate that the line vouches for.
-func (a allowed) certified(cert *ssh.Certificate, when, now time.Time) ([]string, error) {
-	names := slices.DeleteFunc(slices.Clone(cert.ValidPrincipals), func(name string) bool { return !anyMatches(a.principals, name) })
+// certifiedPrincipals validates a certificate and returns those of its principals that this authority may certify.
+func (a allowedSigner) certifiedPrincipals(cert *ssh.Certificate, committedAt, now time.Time) ([]string, error) {
+	names := slices.DeleteFunc(slices.Clone(cert.ValidPrincipals), func(name string) bool { return !matchesPatternList(a.principals, name) })
 	if len(names) == 0 || cert.CertType != ssh.UserCert {
 		return nil, fmt.Errorf("is signed with a certificate for %s, for whom its authority does not vouch here", strings.Join(cert.ValidPrincipals, ", "))
 	}
-	for _, t := range []time.Time{when, now} {
+	for _, t := range []time.Time{committedAt, now} {
 		checker := ssh.CertChecker{Clock: func() time.Time { return t }, SupportedCriticalOptions: []string{"force-command", "verify-required"}}
 		if err := checker.CheckCert(names[0], cert); err != nil {
 			return nil, fmt.Errorf("is signed with a certificate of %s that is not good: %w", names[0], err)
@@ -201,12 +203,12 @@ func (a allowed) certified(cert *ssh.Certificate, when, now time.Time) ([]string
 	return names, nil
 }
 
-// anyMatches is OpenSSH's pattern list: one that matches and is negated decides.
-func anyMatches(patterns []string, name string) bool {
+// matchesPatternList matches name against an OpenSSH pattern list. A matching negated pattern overrides all others.
+func matchesPatternList(patterns []string, name string) bool {
 	for _, p := range patterns {
-		if negated, ok := strings.CutPrefix(p, "!"); ok && matches(negated, name) {
+		if negated, ok := strings.CutPrefix(p, "!"); ok && matchesPattern(negated, name) {
 			return false
 		}
 	}
-	return slices.ContainsFunc(patterns, func(p string) bool { return matches(p, name) })
+	return slices.ContainsFunc(patterns, func(p string) bool { return matchesPattern(p, name) })
 }

@@ -18,11 +18,11 @@ type noteEditor interface {
 	EditNote(ctx context.Context, ref, commit string, edit func(old string) string) error
 }
 
-// Notes posts to a repository that has no host around it: one Git note per commit, in it one
-// line per context. Lines that it did not write stay as they are.
+// Notes posts statuses as Git notes, for repositories without a Git host API. Each commit has one note with one line per
+// context. Other lines in the note are preserved.
 type Notes struct{ repo noteEditor }
 
-// NewNotes posts to the remote of the repository.
+// NewNotes returns a Notes that pushes to the remote of repo.
 func NewNotes(repo noteEditor) *Notes { return &Notes{repo} }
 
 // Post writes the line of the status's context and pushes the note. Nothing is pushed if the
@@ -44,7 +44,7 @@ func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
 	return nil
 }
 
-// setLines puts each status in the place of its context's line, or at the end.
+// setLines returns note with each status replacing the line of its context, or appended if there is no such line.
 func setLines(note string, statuses []Status) string {
 	lines := strings.Split(strings.TrimRight(note, "\n"), "\n")
 	if note == "" {
@@ -60,11 +60,12 @@ func setLines(note string, statuses []Status) string {
 			}
 			return found
 		})
-		if old.Commit = s.Commit; i < 0 {
-			lines = append(lines, s.line())
+		old.Commit = s.Commit // the line does not contain it
+		if i < 0 {
+			lines = append(lines, s.noteLine())
 			changed = true
-		} else if !old.same(s) {
-			lines[i] = s.line()
+		} else if !old.isEquivalent(s) {
+			lines[i] = s.noteLine()
 			changed = true
 		}
 	}
@@ -74,13 +75,13 @@ func setLines(note string, statuses []Status) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// line is meant to be read: context, state, sentence, then when and where to read more.
-func (s Status) line() string {
-	at := s.At.Format(time.RFC3339)
+// noteLine formats the status as "context: state: description (time, URL)".
+func (s Status) noteLine() string {
+	suffix := s.At.Format(time.RFC3339)
 	if s.URL != "" {
-		at += ", " + s.URL
+		suffix += ", " + s.URL
 	}
-	return fmt.Sprintf("%s: %s: %s (%s)", s.Context, s.State, s.Description, at)
+	return fmt.Sprintf("%s: %s: %s (%s)", s.Context, s.State, s.Description, suffix)
 }
 
 var statusLine = regexp.MustCompile(`^(\S+): (pending|success|failure|error): (.*) \(([^\s,()]+)(?:, (\S+))?\)$`)

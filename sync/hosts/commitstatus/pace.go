@@ -2,20 +2,21 @@ package commitstatus
 
 import "time"
 
-// What is posted for one commit and context. GitHub takes at most 1000 statuses each, and refuses
-// every further one (https://docs.github.com/en/rest/commits/statuses#create-a-commit-status).
+// Throttling for one commit and context. GitHub accepts at most 1000 statuses for each, and rejects all further ones
+// (https://docs.github.com/en/rest/commits/statuses#create-a-commit-status).
 const (
-	// fluently is how many statuses are posted as soon as what they tell changes, a few minutes of reconciles.
-	fluently = 100
-	// textPace is from then on the least time between two that differ only in what they tell.
-	textPace = 10 * time.Second
-	// textShare makes that a share of the time since the first status: a roll of an hour tells something
-	// every 72 s, and a week holds fewer than 550 texts.
-	textShare = 50
-	// briskly is how many statuses are posted as soon as their state changes. From then on these wait too,
-	// for a smaller share of the time, so that the limit is not reached for as long again several times.
-	briskly    = 500
-	stateShare = 100
+	// throttleTextAfter is the number of posts after which changes of only the text are throttled. It covers a few minutes of
+	// reconciles.
+	throttleTextAfter = 100
+	// minTextInterval is the shortest interval between throttled text changes.
+	minTextInterval = 10 * time.Second
+	// textAgeDivisor makes that interval grow with the time since the first post. A one-hour rollout is updated every 72 s,
+	// and a week needs fewer than 550 posts.
+	textAgeDivisor = 50
+	// throttleStateAfter is the number of posts after which state changes are throttled too. Their interval is the time since
+	// the first post divided by stateAgeDivisor, so reaching the limit takes several times as long again.
+	throttleStateAfter = 500
+	stateAgeDivisor    = 100
 )
 
 // tooSoonDelay is how long a pending status waits after [ErrTooSoon].
@@ -26,19 +27,19 @@ func (e entry) isDue(now time.Time) bool {
 	if e.Queued.State == Pending && now.Before(e.PendingAfter) {
 		return false
 	}
-	return !now.Before(e.LastPosted.Add(e.pause(*e.Queued, now)))
+	return !now.Before(e.LastPosted.Add(e.minInterval(*e.Queued, now)))
 }
 
-// pause is the least time between the last status and this one.
-func (e entry) pause(s Status, now time.Time) time.Duration {
+// minInterval returns how long after the last post s may be posted.
+func (e entry) minInterval(s Status, now time.Time) time.Duration {
 	age := now.Sub(e.FirstPosted)
 	switch {
-	case e.Posts < fluently:
+	case e.Posts < throttleTextAfter:
 		return 0
 	case s.State == e.Last.State:
-		return max(textPace, age/textShare)
-	case e.Posts >= briskly:
-		return age / stateShare
+		return max(minTextInterval, age/textAgeDivisor)
+	case e.Posts >= throttleStateAfter:
+		return age / stateAgeDivisor
 	}
 	return 0
 }

@@ -71,14 +71,14 @@ func TestTextsArePacedAndTheLastOneArrives(t *testing.T) {
 		b := &board{}
 		spool := newSpool(t, t.TempDir(), b)
 		var last Status
-		for n := range fluently + 30 {
+		for n := range throttleTextAfter + 30 {
 			last = applying("ha", Pending, fmt.Sprintf("waiting %d s for zone a", n))
 			if err := spool.Post(t.Context(), last); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
-		if b.posts != fluently+3 { // the first and two more of the last thirty
+		if b.posts != throttleTextAfter+3 { // the first and two more of the last thirty
 			t.Errorf("%d posts", b.posts)
 		}
 		if err := spool.Flush(t.Context()); err != nil {
@@ -110,7 +110,7 @@ func TestNoCommitComesNearTheLimitOfGitHub(t *testing.T) {
 			start, e := noon, entry{}
 			for at := start; at.Before(start.Add(tt.during)); at = at.Add(tt.every) {
 				s := applying("ha", tt.states[e.Posts%len(tt.states)], fmt.Sprint(at))
-				if at.Before(e.LastPosted.Add(e.pause(s, at))) {
+				if at.Before(e.LastPosted.Add(e.minInterval(s, at))) {
 					continue
 				}
 				if e.Posts == 0 {
@@ -132,7 +132,7 @@ func TestOldCommitsAreForgotten(t *testing.T) {
 			if err := newSpool(t, dir, b).Post(t.Context(), applying(cluster, Success, "converged")); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(keptFor + time.Hour)
+			time.Sleep(retention + time.Hour)
 		}
 		known := newSpool(t, dir, b).Statuses(applying("new", Success, "").Commit)
 		if len(known) != 1 || known[0].Context != "quorate/apply/new" {

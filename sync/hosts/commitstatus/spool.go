@@ -14,35 +14,36 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// ErrDeferred says that a status is saved and will be posted at a later call.
+// ErrDeferred means that a status is saved and will be posted by a later call.
 var ErrDeferred = errors.New("kept to be posted later")
 
-// Spool remembers what was posted for each commit, and what is still to be posted: nothing is posted twice
-// alike, what changes fast is posted at a pace that keeps within the limits of the hosts, and neither an unreachable
-// remote nor a killed process loses a status. Only the latest of a commit and context is kept.
+// Spool is a persistent queue in front of a [Poster]. It drops duplicates and throttles frequent updates to stay within the
+// hosts' limits. A status survives an unreachable remote and a killed process. Only the latest status of each commit and
+// context is kept.
 type Spool struct {
 	// Window, if set, collects statuses for [Spool.Flush] while many are posted. It must be set before the first one.
 	Window *batch.Window
 
 	doc  *state.Document
 	next Poster
-	// sending is the lock for calls of next. It is taken before mu.
+	// sending is a cancelable lock that serializes calls to next. It is acquired before mu.
 	sending     chan struct{}
 	maxFinished int
 
 	mu sync.Mutex
-	// known is by commit and context. queued and pending are the keys of those that wait to be posted, and whose state is pending.
-	known           map[string]map[string]entry
+	// entries is keyed by commit and then by context. queued has the keys of the entries that wait to be posted, and pending
+	// the keys of those whose latest state is Pending.
+	entries         map[string]map[string]entry
 	queued, pending map[key]bool
 }
 
-// entry is what is known of one commit and context.
+// entry is the posting history and the queued status of one commit and context.
 type entry struct {
-	Last        Status    `json:"last,omitzero"` // that was posted
+	Last        Status    `json:"last,omitzero"` // the last status that was posted
 	FirstPosted time.Time `json:"firstPosted,omitzero"`
 	LastPosted  time.Time `json:"lastPosted,omitzero"`
 	Posts       int       `json:"posts,omitempty"`
-	// Queued is what is to be posted; nil if nothing is.
+	// Queued is the status that waits to be posted, or nil.
 	Queued   *Status   `json:"queued,omitempty"`
 	QueuedAt time.Time `json:"queuedAt,omitzero"`
 	// PendingAfter is the earliest time at which a pending status is tried again.
@@ -50,20 +51,20 @@ type entry struct {
 }
 
 const (
-	// keptFor is how long a commit is remembered after its last status. Forgetting means only that the same is posted
-	// once more.
-	keptFor = 30 * 24 * time.Hour
-	// maxDeferred is how long a status is tried: no author waits for one of last week, and a host that does not know its
-	// commit any more never takes it.
-	maxDeferred = 7 * 24 * time.Hour
-	// maxFailures is after how many statuses in a row that could not be posted the others wait as well.
+	// retention is how long an entry is kept after its last post. Dropping it only means that a duplicate may be posted.
+	retention = 30 * 24 * time.Hour
+	// maxRetryAge is how long a status is retried. No author waits for a week-old status, and a host that no longer has the
+	// commit will never accept it.
+	maxRetryAge = 7 * 24 * time.Hour
+	// maxFailures is the number of failed requests after which a flush stops. The remaining statuses stay queued.
 	maxFailures = 3
 	// maxFinished bounds the final statuses that are remembered: enough for the two contexts of 1,000 clusters, and their pull
 	// requests. maxEntries includes those that are pending or queued, and keeps the document below 4 MB.
 	maxFinished, maxEntries = 2500, 4000
 )
 
-// NewSpool continues with the statuses in doc. Their number is bounded, whatever the length of the history.
+// NewSpool returns a Spool that posts to next and stores its entries in doc, starting with those already there. The number of
+// entries is bounded, however long the history is.
 func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	var all []entry
 	if err := doc.Load(&all); err != nil {
@@ -71,38 +72,38 @@ func NewSpool(doc *state.Document, next Poster) (*Spool, error) {
 	}
 	s := &Spool{
 		doc: doc, next: next, sending: make(chan struct{}, 1), maxFinished: maxFinished,
-		known: map[string]map[string]entry{}, queued: map[key]bool{}, pending: map[key]bool{},
+		entries: map[string]map[string]entry{}, queued: map[key]bool{}, pending: map[key]bool{},
 	}
 	for _, e := range all {
-		s.set(e.key(), e)
+		s.setEntry(e.key(), e)
 	}
 	return s, nil
 }
 
-// latest is the status that is shown once nothing waits.
+// latest returns the queued status if there is one, and otherwise the last posted one.
 func (e entry) latest() Status { return *cmp.Or(e.Queued, &e.Last) }
 
 func (e entry) key() key { return e.latest().key() }
 
-// Pending are the statuses whose latest state is pending, posted or not, oldest first. The service ends them when it no longer
-// works on their commits.
+// Pending returns the latest statuses that are in state Pending, posted or not, oldest first. The service finishes them when
+// it no longer works on their commits.
 func (s *Spool) Pending() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := make([]Status, 0, len(s.pending))
 	for k := range s.pending {
-		all = append(all, s.get(k).latest())
+		all = append(all, s.getEntry(k).latest())
 	}
 	slices.SortFunc(all, oldestFirst)
 	return all
 }
 
-// Statuses are the last ones of each context on a commit, including those that are not posted yet, in no order.
+// Statuses returns the latest status of each context on a commit, posted or not, in no particular order.
 func (s *Spool) Statuses(commit string) []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := make([]Status, 0, len(s.known[commit]))
-	for _, e := range s.known[commit] {
+	all := make([]Status, 0, len(s.entries[commit]))
+	for _, e := range s.entries[commit] {
 		all = append(all, e.latest())
 	}
 	return all
@@ -112,21 +113,22 @@ func oldestFirst(a, b Status) int {
 	return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Context, b.Context), cmp.Compare(a.Commit, b.Commit))
 }
 
-// Len counts what waits, also while others post.
+// Len returns the number of queued statuses. It does not wait for a post in progress.
 func (s *Spool) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.queued)
 }
 
-// Post posts the status if it says something new, and then whatever waited from before, unless [Spool.Window] collects it. If the
-// status could not be posted the error is ErrDeferred with the cause; any other error means that something was lost.
+// Post queues the status unless it is a duplicate. It then posts that status followed by older queued ones, unless
+// [Spool.Window] is collecting a batch. ErrDeferred, with the cause, means that a status stays queued. Any other error means
+// that something was lost.
 func (s *Spool) Post(ctx context.Context, status Status) error {
 	status, err := status.Normal()
 	if err != nil {
 		return err
 	}
-	// Saved first: a process killed while posting must find it again.
+	// Save before posting, so that the status survives if the process is killed.
 	queued, err := s.enqueue(status)
 	if !queued || s.Window.Collect(status.Context) {
 		return err
@@ -134,29 +136,32 @@ func (s *Spool) Post(ctx context.Context, status Status) error {
 	return errors.Join(err, s.flush(ctx, status.key()))
 }
 
+// enqueue updates and saves the entry for status, and reports whether the entry has something to post.
 func (s *Spool) enqueue(status Status) (queued bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.get(status.key())
+	e := s.getEntry(status.key())
 	switch {
-	case status.First && e != entry{}, e.Queued == nil && e.Last.same(status):
+	case status.First && e != entry{}: // not the first status
 		return false, nil
-	case e.Last.same(status):
-		e = e.settled()
-	case e.Queued != nil && e.Queued.same(status):
+	case e.Queued == nil && e.Last.isEquivalent(status): // already posted
+		return false, nil
+	case e.Last.isEquivalent(status): // already posted, and the queued status is obsolete
+		e = e.withoutQueued()
+	case e.Queued != nil && e.Queued.isEquivalent(status): // already queued
 		return true, nil
 	default:
 		e.Queued = &status
 		e.QueuedAt = time.Now()
 	}
-	s.set(status.key(), e)
+	s.setEntry(status.key(), e)
 	return e.Queued != nil, s.save()
 }
 
-// Flush posts what waits: for a start, for quiet times, and at the end of a batch.
+// Flush posts the queued statuses that are due. Call it at startup, when idle, and at the end of a batch.
 func (s *Spool) Flush(ctx context.Context) error { return s.flush(ctx, key{}) }
 
-// flush begins with the status of the key first, and ends if that fails.
+// flush posts the queued statuses that are due. It starts with the one whose key is first, and stops if that one fails.
 func (s *Spool) flush(ctx context.Context, first key) error {
 	select {
 	case s.sending <- struct{}{}:
@@ -166,26 +171,27 @@ func (s *Spool) flush(ctx context.Context, first key) error {
 	}
 	var failed []error
 	for _, group := range s.groupDue(first) {
-		err := s.send(ctx, group)
+		err := s.sendGroup(ctx, group)
 		if err != nil {
 			failed = append(failed, err)
 		}
-		if len(failed) >= maxFailures || ctx.Err() != nil || err != nil && group[0].key() == first {
+		firstFailed := err != nil && group[0].key() == first
+		if len(failed) >= maxFailures || ctx.Err() != nil || firstFailed {
 			break
 		}
 	}
 	return errors.Join(failed...)
 }
 
-// groupDue lists the entries to be posted now, by request: first that of the key, and then the oldest. What comes too early
-// stays, to be replaced by a newer status or sent at a later flush.
+// groupDue returns the entries that are due, in one group per request. The entry whose key is first leads, and the others
+// follow oldest first. Throttled entries stay queued, to be replaced by a newer status or sent by a later flush.
 func (s *Spool) groupDue(first key) (groups [][]entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var due []entry
 	now := time.Now()
 	for k := range s.queued {
-		if e := s.get(k); e.isDue(now) {
+		if e := s.getEntry(k); e.isDue(now) {
 			due = append(due, e)
 		}
 	}
@@ -193,10 +199,10 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 	if i := slices.IndexFunc(due, func(e entry) bool { return e.key() == first }); i > 0 {
 		due = slices.Concat(due[i:i+1], due[:i], due[i+1:])
 	}
-	_, batches := s.next.(BatchPoster)
+	_, canBatch := s.next.(BatchPoster)
 	groupOf := map[string]int{}
 	for _, e := range due {
-		if i, found := groupOf[e.Queued.Commit]; found && batches {
+		if i, found := groupOf[e.Queued.Commit]; found && canBatch {
 			groups[i] = append(groups[i], e)
 		} else {
 			groupOf[e.Queued.Commit] = len(groups)
@@ -206,8 +212,9 @@ func (s *Spool) groupDue(first key) (groups [][]entry) {
 	return groups
 }
 
-// send posts a group. Its statuses wait until that worked, or never will.
-func (s *Spool) send(ctx context.Context, group []entry) error {
+// sendGroup posts a group and updates its entries. After a failure the statuses stay queued, unless they were rejected or are
+// older than maxRetryAge.
+func (s *Spool) sendGroup(ctx context.Context, group []entry) error {
 	now := time.Now()
 	err := s.postGroup(ctx, group)
 	var lost []error
@@ -216,21 +223,21 @@ func (s *Spool) send(ctx context.Context, group []entry) error {
 	defer s.mu.Unlock()
 	for _, sent := range group {
 		status := *sent.Queued
-		e := s.get(sent.key())
+		e := s.getEntry(sent.key())
 		switch {
 		case err == nil:
 			e = e.afterPosting(sent, now)
 		case errors.Is(err, ErrTooSoon):
 			e.PendingAfter = now.Add(tooSoonDelay)
-		case !errors.Is(err, ErrRejected) && now.Sub(sent.QueuedAt) < maxDeferred:
+		case !errors.Is(err, ErrRejected) && now.Sub(sent.QueuedAt) < maxRetryAge:
 			deferred = fmt.Errorf("%w: %w", ErrDeferred, err)
 		default:
 			lost = append(lost, fmt.Errorf("status spool: gave up %s of %.12s: %w", status.Context, status.Commit, err))
 			if e.Queued == sent.Queued {
-				e = e.settled()
+				e = e.withoutQueued()
 			}
 		}
-		s.set(status.key(), e)
+		s.setEntry(status.key(), e)
 	}
 	if deferred != nil && lost == nil {
 		return deferred
@@ -239,8 +246,8 @@ func (s *Spool) send(ctx context.Context, group []entry) error {
 }
 
 func (s *Spool) postGroup(ctx context.Context, group []entry) error {
-	next, batches := s.next.(BatchPoster)
-	if !batches {
+	next, canBatch := s.next.(BatchPoster)
+	if !canBatch {
 		return s.next.Post(ctx, *group[0].Queued)
 	}
 	var statuses []Status
@@ -250,7 +257,7 @@ func (s *Spool) postGroup(ctx context.Context, group []entry) error {
 	return next.PostAll(ctx, statuses)
 }
 
-// afterPosting is the entry once the status that was queued in sent is shown. The entry may have changed meanwhile.
+// afterPosting returns e updated for a successful post of sent.Queued. e may have changed while the request was in flight.
 func (e entry) afterPosting(sent entry, now time.Time) entry {
 	latest := e.latest()
 	if e.Posts == 0 {
@@ -258,41 +265,42 @@ func (e entry) afterPosting(sent entry, now time.Time) entry {
 	}
 	e.Last = *sent.Queued
 	e.LastPosted = now
-	e.Posts = e.Posts + 1
+	e.Posts++
 	switch {
-	case latest.same(e.Last) || latest == Status{}:
-		return e.settled()
-	case e.Queued == nil: // the status before was posted again, and has just been replaced
+	case latest.isEquivalent(e.Last) || latest == Status{}:
+		return e.withoutQueued()
+	case e.Queued == nil: // the previous status was requested again meanwhile, and this post has overwritten it
 		e.Queued = &latest
 		e.QueuedAt = now
 	}
 	return e
 }
 
-// settled is the entry with nothing left to be posted.
-func (e entry) settled() entry {
+// withoutQueued returns the entry with no queued status.
+func (e entry) withoutQueued() entry {
 	e.Queued = nil
 	e.QueuedAt = time.Time{}
 	e.PendingAfter = time.Time{}
 	return e
 }
 
-func (s *Spool) get(k key) entry { return s.known[k.commit][k.context] }
+func (s *Spool) getEntry(k key) entry { return s.entries[k.commit][k.context] }
 
-// set stores an entry in memory; an empty one is removed.
-func (s *Spool) set(k key, e entry) {
+// setEntry stores an entry in memory and updates the queued and pending sets. The zero entry is removed.
+func (s *Spool) setEntry(k key, e entry) {
 	delete(s.queued, k)
 	delete(s.pending, k)
 	if e == (entry{}) {
-		if delete(s.known[k.commit], k.context); len(s.known[k.commit]) == 0 {
-			delete(s.known, k.commit)
+		delete(s.entries[k.commit], k.context)
+		if len(s.entries[k.commit]) == 0 {
+			delete(s.entries, k.commit)
 		}
 		return
 	}
-	if s.known[k.commit] == nil {
-		s.known[k.commit] = map[string]entry{}
+	if s.entries[k.commit] == nil {
+		s.entries[k.commit] = map[string]entry{}
 	}
-	s.known[k.commit][k.context] = e
+	s.entries[k.commit][k.context] = e
 	if e.Queued != nil {
 		s.queued[k] = true
 	}
@@ -311,18 +319,20 @@ func (s *Spool) save() error {
 // prune drops the entries that are too old or too many, and returns the others, newest first.
 func (s *Spool) prune() (kept []entry) {
 	var all []entry
-	for _, contexts := range s.known {
+	for _, contexts := range s.entries {
 		all = slices.AppendSeq(all, maps.Values(contexts))
 	}
-	slices.SortFunc(all, func(a, b entry) int { return b.updated().Compare(a.updated()) })
+	slices.SortFunc(all, func(a, b entry) int { return b.updatedAt().Compare(a.updatedAt()) })
 	finished := 0
 	for _, e := range all {
 		final := e.Queued == nil && e.Last.State != Pending
 		if final {
 			finished++
 		}
-		if len(kept) == maxEntries || final && finished > s.maxFinished || e.Queued == nil && time.Since(e.LastPosted) > keptFor {
-			s.set(e.key(), entry{})
+		tooManyFinished := final && finished > s.maxFinished
+		expired := e.Queued == nil && time.Since(e.LastPosted) > retention
+		if len(kept) == maxEntries || tooManyFinished || expired {
+			s.setEntry(e.key(), entry{})
 		} else {
 			kept = append(kept, e)
 		}
@@ -330,7 +340,7 @@ func (s *Spool) prune() (kept []entry) {
 	return kept
 }
 
-func (e entry) updated() time.Time {
+func (e entry) updatedAt() time.Time {
 	if e.Queued != nil {
 		return e.QueuedAt
 	}

@@ -191,7 +191,7 @@ func TestAStatusIsNotTriedForEver(t *testing.T) {
 		if err := spool.Post(t.Context(), applying("a", Success, "converged")); !errors.Is(err, ErrDeferred) {
 			t.Fatal(err)
 		}
-		time.Sleep(maxDeferred + time.Hour)
+		time.Sleep(maxRetryAge + time.Hour)
 		if err := spool.Flush(t.Context()); err == nil || errors.Is(err, ErrDeferred) || spool.Len() != 0 {
 			t.Errorf("flush: %v, kept %d", err, spool.Len())
 		}

@@ -1,8 +1,8 @@
-// Package commitstatus answers one question: how does the person who pushed a commit learn what became of it?
+// Package commitstatus posts commit statuses, which tell authors what happened to their commits.
 //
-// Start with [Status] and [Poster]. Posters wrap each other. A [Spool] keeps what could not be posted yet, leaves out
-// what was posted already, and bounds the rate (pace.go). Behind it is the place to post to: a Git host (package host),
-// or the Git notes of a plain repository (notes.go).
+// Start with [Status] and [Poster]. Posters wrap each other. A [Spool] queues what could not be posted yet, drops duplicates
+// and limits the rate (pace.go). It wraps the destination: a Git host (package host), or the Git notes of a plain repository
+// (notes.go).
 package commitstatus
 
 import (
@@ -21,7 +21,7 @@ import (
 // State is one of the four states that every Git host knows.
 type State string
 
-// A problem the user can fix is Failure; trouble with AWS or with us is Error.
+// Failure is for a problem that the user can fix. Error is for a problem with AWS or with Quorate.
 const (
 	Pending State = "pending"
 	Success State = "success"
@@ -33,7 +33,7 @@ const (
 // https://docs.github.com/en/rest/commits/statuses
 const MaxDescription = 140
 
-// Status is the latest word on one commit in one context.
+// Status is the status of one commit in one context.
 type Status struct {
 	Commit      string    `json:"commit"`  // 40 hex digits
 	Context     string    `json:"context"` // stable name, e.g. quorate/apply/ha.example.com; no spaces
@@ -42,21 +42,21 @@ type Status struct {
 	URL         string    `json:"url,omitempty"`
 	At          time.Time `json:"at"` // when it became true; set when posted if zero
 
-	// First says that the status is posted only if none was before, for this commit and context. A service that starts
-	// again checks commits that have a result already, and must not take that back meanwhile.
+	// First, if set, posts the status only if this commit and context have none yet. A restarted service checks commits that
+	// already have a result, and must not reset that result meanwhile.
 	First bool `json:"first,omitempty"`
-	// MergeCheck says that the status decides whether a pull request may be merged.
+	// MergeCheck is true if the status decides whether a pull request may be merged.
 	MergeCheck bool `json:"mergeCheck,omitempty"`
 }
 
-// ErrRejected says that a status will never be accepted as it is: trying it again is of no use.
+// ErrRejected means that a status will never be accepted, so it must not be retried.
 var ErrRejected = errors.New("the status is not accepted")
 
-// ErrTooSoon says that the text of a pending status cannot be replaced yet. A [Spool] posts it later.
+// ErrTooSoon means that the text of a pending status cannot be replaced yet. A [Spool] posts it later.
 var ErrTooSoon = errors.New("the pending status was replaced a moment ago")
 
-// Poster makes a status visible. Posting the same commit and context again replaces what stood
-// there. An error means that it may not be visible; posting again is always allowed.
+// Poster publishes a status, replacing any earlier one for the same commit and context. After an error the status may or may
+// not be visible. It is always safe to post again.
 type Poster interface {
 	Post(ctx context.Context, s Status) error
 }
@@ -67,13 +67,13 @@ type BatchPoster interface {
 	PostAll(ctx context.Context, statuses []Status) error
 }
 
-// key is what a later status replaces an earlier one by.
+// key identifies a status. A later status replaces an earlier one with the same key.
 type key struct{ commit, context string }
 
 func (s Status) key() key { return key{s.Commit, s.Context} }
 
-// same says that the two would be displayed alike.
-func (s Status) same(other Status) bool {
+// isEquivalent reports whether two statuses are equal apart from At and First.
+func (s Status) isEquivalent(other Status) bool {
 	s.At = time.Time{}
 	other.At = time.Time{}
 	s.First = false
@@ -81,7 +81,8 @@ func (s Status) same(other Status) bool {
 	return s == other
 }
 
-// Normal is the status as it is posted; one that cannot be is ErrRejected.
+// Normal validates the status, shortens its description, and sets At to whole seconds in UTC. It returns ErrRejected if the
+// status is invalid.
 func (s Status) Normal() (Status, error) {
 	if s.Context == "" || strings.ContainsFunc(s.Context, unicode.IsSpace) || s.Context != printable.Line(s.Context) {
 		return s, fmt.Errorf("%w: context %q must be one printable word", ErrRejected, s.Context)
@@ -105,26 +106,27 @@ func (s Status) Normal() (Status, error) {
 	return s, nil
 }
 
-// The least room for the cause beside a remedy, in characters. An ID to confirm is worth more than other remedies.
+// The minimum number of characters kept for the cause when there is a remedy. A remedy with an ID to confirm is more
+// important than others, so it may take more space.
 const minCause, minCauseBesideID = 50, 20
 
-// Describe is a condition as the description of a status: the cause, the remedy and the code, in that order. If that is too
-// long, the texts in omit are left out first. A remedy is never cut; it gives way to the command that prints it.
+// Describe formats a condition as a status description: the cause, the remedy and the code. If that is too long, the texts in
+// omit are removed first. A remedy is never truncated. If it does not fit, it is replaced by the command that prints it.
 func Describe(why condition.Condition, omit ...string) string {
 	if why.Code == "" {
 		return why.String()
 	}
 	code := fmt.Sprintf(" [%s]", why.Code)
-	room := MaxDescription - len(code)
-	fits := func(text string) bool { return utf8.RuneCountInString(text) <= room }
+	available := MaxDescription - len(code)
+	fits := func(text string) bool { return utf8.RuneCountInString(text) <= available }
 	if fits(why.WithRemedy()) {
 		return why.WithRemedy() + code
 	}
 	why = why.Shorten()
 	cause := why.Cause()
 	remedy := why.Remedy()
-	isCutProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
-	if !strings.Contains(why.WithRemedy(), remedy) && !isCutProblem {
+	isTruncatedProblem := why.Who == condition.Author && !fits(cause) // its remedy says where to read the rest
+	if !strings.Contains(why.WithRemedy(), remedy) && !isTruncatedProblem {
 		remedy = ""
 	}
 	for _, optional := range omit {
@@ -133,19 +135,20 @@ func Describe(why condition.Condition, omit ...string) string {
 		}
 	}
 	if fits(joinRemedy(cause, remedy)) || remedy == "" {
-		return printable.Shorten(joinRemedy(cause, remedy), room) + code
+		return printable.Shorten(joinRemedy(cause, remedy), available) + code
 	}
-	least := minCause + prefixLength(why, omit)
+	minCauseLength := minCause + prefixLength(why, omit)
 	if strings.Contains(remedy, "quorate.dev/confirm") {
-		least = minCauseBesideID
+		minCauseLength = minCauseBesideID
 	}
-	if utf8.RuneCountInString(joinRemedy("", remedy)) > room-least {
+	if utf8.RuneCountInString(joinRemedy("", remedy)) > available-minCauseLength {
 		remedy = "run quorate check"
 	}
-	return joinRemedy(printable.Shorten(cause, room-utf8.RuneCountInString(joinRemedy("", remedy))), remedy) + code
+	return joinRemedy(printable.Shorten(cause, available-utf8.RuneCountInString(joinRemedy("", remedy))), remedy) + code
 }
 
-// prefixLength counts the characters that come before the cause itself, such as the name of a resource.
+// prefixLength counts the characters before the cause itself, such as the name of a resource. It returns 0 for a prefix that
+// is too long to reserve space for.
 func prefixLength(why condition.Condition, omit []string) int {
 	prefix := why.Before
 	for _, optional := range omit {
@@ -156,7 +159,7 @@ func prefixLength(why condition.Condition, omit []string) int {
 	if length := utf8.RuneCountInString(prefix); length < minCause {
 		return length
 	}
-	return 0 // no room would be enough
+	return 0
 }
 
 func joinRemedy(cause, remedy string) string {

@@ -13,42 +13,42 @@ import (
 
 // address is a repository on a host.
 type address struct {
-	kind  Kind
-	maker maker    // nil for plain Git
-	web   *url.URL // of the host, without a slash at the end
-	path  string   // of the repository on the host: owner/name; GitLab has groups within groups
+	kind     Kind
+	provider provider // nil for plain Git
+	web      *url.URL // of the host, without a slash at the end
+	path     string   // of the repository on the host: owner/name, with subgroups on GitLab
 
 	transport http.RoundTripper // nil for the network
 }
 
 // String names the host, not the repository.
 func (a address) String() string {
-	if a.maker == nil {
+	if a.provider == nil {
 		return "Git"
 	}
-	return a.maker.about().name + " at " + a.web.Host + a.web.Path
+	return a.provider.info().name + " at " + a.web.Host + a.web.Path
 }
 
-// KindOf tells the make of a repository's host by its address; Git if it is none of the public ones.
+// KindOf detects the kind of host from a repository's URL. It returns Git unless the URL is on a known public host.
 func KindOf(repository string) Kind {
 	u, ok := parseRepository(repository)
 	if !ok {
 		return Git
 	}
-	for _, m := range makes {
-		if a := m.about(); slices.Contains(a.domains, strings.ToLower(u.Hostname())) {
-			return a.kind
+	for _, p := range providers {
+		if info := p.info(); slices.Contains(info.domains, strings.ToLower(u.Hostname())) {
+			return info.kind
 		}
 	}
 	return Git
 }
 
-// scp is the short form of ssh: git@example.com:owner/name.git
-var scp = regexp.MustCompile(`^(?:[^@/:]+@)?([^/:@\[\]]{2,}):([^/].*)$`)
+// scpLikeURL matches the short form of an SSH URL, such as git@example.com:owner/name.git.
+var scpLikeURL = regexp.MustCompile(`^(?:[^@/:]+@)?([^/:@\[\]]{2,}):([^/].*)$`)
 
-// parseRepository understands what is on a host, and turns away what is on this instance.
+// parseRepository parses the URL of a remote repository. It returns false for local paths and unsupported schemes.
 func parseRepository(repository string) (*url.URL, bool) {
-	if m := scp.FindStringSubmatch(repository); m != nil && !strings.Contains(repository, "://") {
+	if m := scpLikeURL.FindStringSubmatch(repository); m != nil && !strings.Contains(repository, "://") {
 		return &url.URL{Scheme: "ssh", Host: m[1], Path: "/" + m[2]}, true
 	}
 	u, err := url.Parse(repository)
@@ -62,34 +62,38 @@ func parseRepository(repository string) (*url.URL, bool) {
 	return nil, false
 }
 
-func locate(cfg Config) (address, error) {
-	at := address{kind: cmp.Or(cfg.Kind, KindOf(cfg.Repository))}
-	if at.maker = at.kind.maker(); at.kind == Git {
-		return at, nil
-	} else if at.maker == nil {
-		return at, fmt.Errorf("host %q: not one of %s", cfg.Kind, strings.Join(Kinds(), ", "))
+// resolveAddress determines the host's kind, its web URL and the repository's path from cfg.
+func resolveAddress(cfg Config) (address, error) {
+	addr := address{kind: cmp.Or(cfg.Kind, KindOf(cfg.Repository))}
+	addr.provider = addr.kind.provider()
+	if addr.kind == Git {
+		return addr, nil
+	}
+	if addr.provider == nil {
+		return addr, fmt.Errorf("host %q: not one of %s", cfg.Kind, strings.Join(Kinds(), ", "))
 	}
 	repository, ok := parseRepository(cfg.Repository)
 	if !ok {
-		return at, fmt.Errorf("%s needs a repository with an https or ssh URL, not a folder", at.kind)
+		return addr, fmt.Errorf("%s needs a repository with an https or ssh URL, not a folder", addr.kind)
 	}
 	var err error
-	if at.web, err = webAddress(cfg.URL, repository); err != nil {
-		return at, err
+	if addr.web, err = resolveWebURL(cfg.URL, repository); err != nil {
+		return addr, err
 	}
-	at.path = strings.TrimSuffix(strings.Trim(repository.Path, "/"), ".git")
-	if repository.Scheme != "ssh" { // an https URL holds the folder that the host is served from
-		at.path = strings.TrimPrefix(at.path, strings.TrimPrefix(at.web.Path, "/")+"/")
+	addr.path = strings.TrimSuffix(strings.Trim(repository.Path, "/"), ".git")
+	if repository.Scheme != "ssh" { // an https URL includes the path prefix that the host is served under
+		addr.path = strings.TrimPrefix(addr.path, strings.TrimPrefix(addr.web.Path, "/")+"/")
 	}
-	parts := strings.Count(at.path, "/") + 1
-	if parts < 2 || (parts > 2 && !at.maker.about().nested) || strings.Contains(at.path, "//") {
-		return at, fmt.Errorf("%s: %q is not owner/name; if the host is served from a folder, give its URL", at.kind, at.path)
+	parts := strings.Count(addr.path, "/") + 1
+	tooDeep := parts > 2 && !addr.provider.info().hasSubgroups
+	if parts < 2 || tooDeep || strings.Contains(addr.path, "//") {
+		return addr, fmt.Errorf("%s: %q is not owner/name; if the host is served from a folder, give its URL", addr.kind, addr.path)
 	}
-	return at, nil
+	return addr, nil
 }
 
-// webAddress is where the host is: as given, or where the repository is.
-func webAddress(given string, repository *url.URL) (*url.URL, error) {
+// resolveWebURL returns the host's web URL: given if it is set, and otherwise derived from the repository's URL.
+func resolveWebURL(given string, repository *url.URL) (*url.URL, error) {
 	if given == "" {
 		if repository.Scheme == "ssh" {
 			return &url.URL{Scheme: "https", Host: repository.Hostname()}, nil
@@ -97,24 +101,32 @@ func webAddress(given string, repository *url.URL) (*url.URL, error) {
 		return Secure(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
 	}
 	u, err := url.Parse(given)
-	if err != nil || u.Hostname() == "" || (u.Scheme != "https" && u.Scheme != "http") || u.RawQuery != "" || u.User != nil {
+	if err != nil || !isValidWebURL(u) {
 		return nil, fmt.Errorf("host URL: must be like https://git.example.com, without a user or a query")
 	}
 	return Secure(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
 }
 
-// Secure turns away a host that a token would reach in the clear.
+// isValidWebURL reports whether u is an HTTP or HTTPS URL with a host, and without a query or a user.
+func isValidWebURL(u *url.URL) bool {
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	hasExtras := u.RawQuery != "" || u.User != nil
+	return isHTTP && u.Hostname() != "" && !hasExtras
+}
+
+// Secure returns u if it uses HTTPS or is a loopback address. Otherwise it returns an error, because a token would be sent
+// in the clear.
 func Secure(u *url.URL) (*url.URL, error) {
-	if u.Scheme == "https" || loopback(u.Hostname()) {
+	if u.Scheme == "https" || isLoopback(u.Hostname()) {
 		return u, nil
 	}
 	return nil, fmt.Errorf("host %s: a token is only sent over https", u.Host)
 }
 
-func loopback(name string) bool {
+func isLoopback(name string) bool {
 	addr, err := netip.ParseAddr(name)
 	return name == "localhost" || (err == nil && addr.IsLoopback())
 }
 
-// api is the root of the host's API with a slash at the end.
-func (a address) api() *url.URL { return a.maker.api(a.web) }
+// apiURL returns the root of the host's API, with a trailing slash.
+func (a address) apiURL() *url.URL { return a.provider.apiURL(a.web) }

@@ -21,13 +21,13 @@ func TestTheHostIsToldByTheAddress(t *testing.T) {
 		{"ssh://git@git.example.com:2222/acme/clusters.git", "gitea", "https://git.example.com:3000", "Gitea at git.example.com:3000", "acme/clusters", "https://git.example.com:3000/api/v1/"},
 		{"http://127.0.0.1:3000/acme/clusters", "gitea", "", "Gitea at 127.0.0.1:3000", "acme/clusters", "http://127.0.0.1:3000/api/v1/"},
 	} {
-		at, err := locate(Config{Repository: c.repository, Kind: Kind(c.kind), URL: c.url})
+		at, err := resolveAddress(Config{Repository: c.repository, Kind: Kind(c.kind), URL: c.url})
 		if err != nil {
 			t.Errorf("%s: %v", c.repository, err)
 			continue
 		}
-		if at.String() != c.want || at.path != c.path || at.api().String() != c.api {
-			t.Errorf("%s is %s, %s, %s", c.repository, at, at.path, at.api())
+		if at.String() != c.want || at.path != c.path || at.apiURL().String() != c.api {
+			t.Errorf("%s is %s, %s, %s", c.repository, at, at.path, at.apiURL())
 		}
 	}
 }

@@ -73,8 +73,8 @@ func isCacheable(resp *http.Response) bool {
 	return resp.StatusCode == http.StatusOK && resp.Header.Get("ETag") != "" && resp.ContentLength <= maxCachedBody
 }
 
-// nextPage is the page to read after one that names the page next, or zero. An ETag covers only the body, so a full
-// page from the cache does not tell that the list has grown beyond it.
+// nextPage returns the page to read after page, or 0 at the end. next is the page that the response links to. An ETag covers
+// only the body, so if a full page came from the cache, its link may be stale and the following page is read anyway.
 func nextPage(resp *http.Response, page, next int, full bool) int {
 	revalidated := resp != nil && resp.Header.Get(httpcache.XRevalidated) != ""
 	if revalidated && full {

@@ -74,9 +74,9 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 		item string
 		page int
 	}{
-		{GitHub, likeGitHub, gitHubPage},
-		{GitLab, `{"iid":%d,"sha":"` + head + `","target_branch":"main"}`, gitLabPage},
-		{Gitea, likeGitHub, giteaPage},
+		{GitHub, likeGitHub, gitHubPageSize},
+		{GitLab, `{"iid":%d,"sha":"` + head + `","target_branch":"main"}`, gitLabPageSize},
+		{Gitea, likeGitHub, giteaPageSize},
 	} {
 		t.Run(string(c.kind), func(t *testing.T) {
 			tokenFile := filepath.Join(t.TempDir(), "token")
@@ -122,14 +122,14 @@ func TestReadsAreConditionalAndNeverStale(t *testing.T) {
 }
 
 func TestLargeResponsesAreNotCachedAndHugeOnesAreRefused(t *testing.T) {
-	for size, want := range map[int]error{maxCachedBody + 1: nil, maxAnswer + 1: ErrTooLarge} {
+	for size, want := range map[int]error{maxCachedBody + 1: nil, maxResponseBytes + 1: ErrTooLarge} {
 		server := &answers{next: func(*http.Request) (*http.Response, error) {
 			return answer(http.StatusOK, http.Header{"Etag": {`"1"`}}, strings.Repeat(" ", size)), nil
 		}}
-		at := address{maker: gitHubMake{}, web: &url.URL{Scheme: "https", Host: "git.example.com"}, transport: server}
-		client := at.client(nil)
+		at := address{provider: gitHubProvider{}, web: &url.URL{Scheme: "https", Host: "git.example.com"}, transport: server}
+		client := at.newHTTPClient(nil)
 		for range 2 {
-			err := at.failed(t.Context(), "read", send(t, client, http.MethodGet, "https://git.example.com/"))
+			err := at.wrapError(t.Context(), "read", send(t, client, http.MethodGet, "https://git.example.com/"))
 			if !errors.Is(err, want) {
 				t.Errorf("%d bytes: %v", size, err)
 			}

@@ -53,37 +53,38 @@ func readSecretFile(path string) ([]byte, error) {
 	return text, nil
 }
 
-// credential is how the configuration says that we speak to the host.
-func (cfg Config) credential(kind Kind) (credential, error) {
+// newCredential returns the configured token file. It returns nil for a GitHub App, whose credential the caller creates.
+func (cfg Config) newCredential(kind Kind) (credential, error) {
 	switch {
 	case cfg.App != App{} && cfg.TokenFile != "":
 		return nil, errors.New("give a token file or a GitHub App, not both")
 	case cfg.App != App{} && kind == GitHub:
-		return nil, nil // github.go makes it, since an app's token comes from the host itself
+		return nil, nil // an app's tokens come from the host, so creating them needs its address
 	case cfg.TokenFile == "":
 		return nil, errors.New("it needs a file with an access token")
 	}
 	return tokenFile(cfg.TokenFile), nil
 }
 
-// tokenFile is read for each request: it is small, and secrets are replaced while we run.
+// tokenFile is the path of an access token. The file is read for each request, so that the token can be rotated.
 type tokenFile string
 
 func (t tokenFile) token(context.Context) (string, error) { return ReadSecret(string(t)) }
 
-// App is a GitHub App that is installed where the repository is: its comments and statuses bear its name,
-// its tokens live for an hour, and no personal account is needed.
+// App is a GitHub App that is installed on the repository. Comments and statuses appear under its name, its tokens expire
+// after an hour, and no personal account is needed.
 type App struct {
 	ID           int64  `yaml:"id"`
 	Installation int64  `yaml:"installation"`
 	KeyFile      string `yaml:"keyFile"` // its private key in PEM, as GitHub gives it; read anew when a token is needed
 }
 
-// installation makes tokens of an app's key: a JWT, signed with RS256, is changed for a token of one hour.
+// installation is the credential of a GitHub App. It signs a JWT with the app's key (RS256) and exchanges it for a token that
+// is valid for an hour.
 type installation struct {
 	app    App
 	api    string
-	repo   string       // the only one that our tokens are good for
+	repo   string       // tokens are restricted to this repository
 	client *http.Client // without a credential
 
 	mu     sync.Mutex
@@ -92,23 +93,23 @@ type installation struct {
 	tokens *ghinstallation.Transport
 }
 
-// installation of an app where the repository is.
-func (a address) installation(app App) *installation {
+// newInstallation returns the credential of an app for this repository.
+func (a address) newInstallation(app App) *installation {
 	_, name, _ := strings.Cut(a.path, "/")
-	return &installation{app: app, api: a.api().String(), repo: name, client: a.client(nil)}
+	return &installation{app: app, api: a.apiURL().String(), repo: name, client: a.newHTTPClient(nil)}
 }
 
 func (i *installation) token(ctx context.Context) (string, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if err := i.load(); err != nil {
+	if err := i.reloadKey(); err != nil {
 		return "", err
 	}
 	return i.tokens.Token(ctx)
 }
 
-// load makes a signer when the key is not the one from before.
-func (i *installation) load() error {
+// reloadKey reads the key file, and creates a new signer and token source if the key has changed.
+func (i *installation) reloadKey() error {
 	key, err := readSecretFile(i.app.KeyFile)
 	if err != nil || string(key) == i.key {
 		return err
@@ -131,35 +132,37 @@ func (i *installation) load() error {
 	return nil
 }
 
-// GitHub refuses a JWT from its future, or for more than ten minutes from its now on, and advises to date it a minute
-// back: https://docs.github.com/en/apps/creating-github-apps/authenticating-with-a-github-app/generating-a-json-web-token-jwt-for-a-github-app
+// GitHub rejects a JWT that is issued in the future or expires more than ten minutes from now, and recommends backdating it
+// by a minute:
+// https://docs.github.com/en/apps/creating-github-apps/authenticating-with-a-github-app/generating-a-json-web-token-jwt-for-a-github-app
 const (
-	appBack  = time.Minute
-	appAhead = 8 * time.Minute
+	jwtBackdate = time.Minute
+	jwtLifetime = 8 * time.Minute
 )
 
-// appSigner dates what it signs so that neither clock need be right to the minute.
+// appSigner sets the times of a JWT so that a minute of clock skew is tolerated.
 type appSigner struct{ ghinstallation.Signer }
 
 func (s appSigner) Sign(claims jwt.Claims) (string, error) {
 	if c, ok := claims.(*jwt.RegisteredClaims); ok {
 		now := time.Now().Truncate(time.Second)
-		c.IssuedAt, c.ExpiresAt = jwt.NewNumericDate(now.Add(-appBack)), jwt.NewNumericDate(now.Add(appAhead))
+		c.IssuedAt = jwt.NewNumericDate(now.Add(-jwtBackdate))
+		c.ExpiresAt = jwt.NewNumericDate(now.Add(jwtLifetime))
 	}
 	return s.Signer.Sign(claims)
 }
 
-// login is the name that an app's comments bear.
-func (i *installation) login(ctx context.Context) (string, error) {
+// botLogin returns the login that the app's comments appear under.
+func (i *installation) botLogin(ctx context.Context) (string, error) {
 	i.mu.Lock()
-	err := i.load()
+	err := i.reloadKey()
 	signer := i.signer
 	i.mu.Unlock()
 	if err != nil {
 		return "", err
 	}
 	client, err := github.NewClient(github.WithURLs(&i.api, nil), github.WithDisableRateLimitCheck(),
-		github.WithHTTPClient(&http.Client{Transport: signer, Timeout: requestLimit, CheckRedirect: checkRedirect}))
+		github.WithHTTPClient(&http.Client{Transport: signer, Timeout: requestTimeout, CheckRedirect: checkRedirect}))
 	if err != nil {
 		return "", err
 	}
@@ -170,23 +173,27 @@ func (i *installation) login(ctx context.Context) (string, error) {
 	return fmt.Sprintf("%s[bot]", app.GetSlug()), nil
 }
 
-// GitLogin gives Git's own requests over https the credentials that we have for the host: a function that returns user
-// name and password anew each time. It is nil without a credential. It is nil, too, if the host was given an address of
-// its own, since a secret for one place is not shown to another.
+// GitLogin returns a function that supplies the host's current credentials for Git over HTTPS. It returns nil for plain Git,
+// or if no credential is configured. It also returns nil if cfg.URL is set, because the API may then be on another server
+// than the repository, and the credential is only for the API.
 func GitLogin(cfg Config) (func(ctx context.Context) (username, password string, err error), error) {
-	at, err := locate(cfg)
-	if err != nil || at.kind == Git || cfg.URL != "" || cfg.TokenFile == "" && cfg.App == (App{}) {
-		return nil, err
-	}
-	as, err := cfg.credential(at.kind)
+	addr, err := resolveAddress(cfg)
 	if err != nil {
 		return nil, err
 	}
-	if as == nil {
-		as = at.installation(cfg.App)
+	hasCredential := cfg.TokenFile != "" || cfg.App != (App{})
+	if addr.kind == Git || cfg.URL != "" || !hasCredential {
+		return nil, nil
+	}
+	cred, err := cfg.newCredential(addr.kind)
+	if err != nil {
+		return nil, err
+	}
+	if cred == nil {
+		cred = addr.newInstallation(cfg.App)
 	}
 	return func(ctx context.Context) (string, string, error) {
-		token, err := as.token(ctx)
-		return at.maker.about().login, token, err
+		token, err := cred.token(ctx)
+		return addr.provider.info().gitUser, token, err
 	}, nil
 }

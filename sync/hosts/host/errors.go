@@ -21,7 +21,7 @@ var (
 	ErrCredential  = errors.New("our credential for the Git host cannot be read")
 )
 
-// Error is an answer that is not a success. It never holds a token.
+// Error is a failed request to a Git host. It never contains a token.
 type Error struct {
 	Class  error     // one of the above
 	Status int       // of HTTP; zero if there was no answer
@@ -45,17 +45,17 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Class }
 
-// failed wraps what a client returned: once, with the verb, and as one of the classes.
-func (a address) failed(ctx context.Context, verb string, err error) error {
+// wrapError classifies err and prefixes it with the host and the operation. It returns nil if err is nil.
+func (a address) wrapError(ctx context.Context, operation string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: %s: %w", a, verb, classed(ctx, err))
+	return fmt.Errorf("%s: %s: %w", a, operation, classifyError(ctx, err))
 }
 
-// classed finds the class under whatever a client wrapped around it. The rest are answers that the client
-// could not make sense of.
-func classed(ctx context.Context, err error) error {
+// classifyError extracts the [Error] that a client library has wrapped. An oversized response is ErrTooLarge, and a canceled
+// request is context.Canceled. Anything else, such as a response that cannot be parsed, is ErrUnavailable.
+func classifyError(ctx context.Context, err error) error {
 	if known, ok := errors.AsType[*Error](err); ok {
 		return known
 	}
@@ -68,14 +68,14 @@ func classed(ctx context.Context, err error) error {
 	return &Error{Class: ErrUnavailable, Detail: printable.Shorten(printable.WithoutURL(err).Error(), maxDetail)}
 }
 
-// orNothing takes what the host does not know, or does not show to us, for nothing.
-func orNothing[T any](ctx context.Context, a address, value T, verb string, err error) (T, error) {
+// ignoreNotFound returns value if err is nil, and the zero value with no error for ErrNotFound. It wraps any other error.
+func ignoreNotFound[T any](ctx context.Context, a address, value T, operation string, err error) (T, error) {
 	if err == nil {
 		return value, nil
 	}
-	var nothing T
-	if errors.Is(classed(ctx, err), ErrNotFound) {
-		return nothing, nil
+	var zero T
+	if errors.Is(classifyError(ctx, err), ErrNotFound) {
+		return zero, nil
 	}
-	return nothing, a.failed(ctx, verb, err)
+	return zero, a.wrapError(ctx, operation, err)
 }

@@ -17,88 +17,89 @@ import (
 )
 
 // Gitea is Gitea and Forgejo, as on codeberg.org.
-var Gitea = register("gitea", giteaMake{})
+var Gitea = register("gitea", giteaProvider{})
 
-type giteaMake struct{}
+type giteaProvider struct{}
 
-// about has GitLab's longest comment, for Gitea has none (models/issues/comment.go: LONGTEXT).
-func (giteaMake) about() about {
-	return about{kind: Gitea, rank: 3, name: "Gitea", proposal: "pull request", domains: []string{"codeberg.org", "gitea.com"}, comment: 1_000_000}
+// info uses GitLab's comment limit, because Gitea has none (models/issues/comment.go: LONGTEXT).
+func (giteaProvider) info() providerInfo {
+	return providerInfo{kind: Gitea, rank: 3, name: "Gitea", pullRequestTerm: "pull request", domains: []string{"codeberg.org", "gitea.com"}, maxCommentBytes: 1_000_000}
 }
 
-func (giteaMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
+func (giteaProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v1/") }
 
-func (giteaMake) open(at address, _ Config, as credential) (forge, error) {
-	h := &giteaHost{url: at.web.String(), http: at.client(as)}
-	h.owner, h.name, _ = strings.Cut(at.path, "/")
+func (giteaProvider) newForge(addr address, _ Config, cred credential) (forge, error) {
+	h := &giteaHost{url: addr.web.String(), http: addr.newHTTPClient(cred)}
+	h.owner, h.name, _ = strings.Cut(addr.path, "/")
 	return h, nil
 }
 
-// proof is in https://docs.gitea.com/usage/webhooks.
-func (giteaMake) proof(header http.Header, secret string) (Proof, bool) {
-	return signedBody(header.Get("X-Gitea-Signature"), secret)
+// webhookProof reads the signature header; see https://docs.gitea.com/usage/webhooks.
+func (giteaProvider) webhookProof(header http.Header, secret string) (Proof, bool) {
+	return parseHexSignature(header.Get("X-Gitea-Signature"), secret)
 }
 
-func (giteaMake) heard(header http.Header, body []byte) (Heard, error) {
-	return hearLikeGitHub(header.Get("X-Gitea-Event"), body)
+func (giteaProvider) parseWebhook(header http.Header, body []byte) (Heard, error) {
+	return parseGitHubStyleEvent(header.Get("X-Gitea-Event"), body)
 }
 
-// giteaHost is Gitea or Forgejo.
+// giteaHost is the [forge] for Gitea and Forgejo.
 type giteaHost struct {
 	url, owner, name string
 	http             *http.Client
 }
 
-// giteaPage is the longest that Gitea gives out by default (MAX_RESPONSE_ITEMS).
-const giteaPage = 50
+// giteaPageSize is Gitea's default maximum (MAX_RESPONSE_ITEMS).
+const giteaPageSize = 50
 
-// client makes one for each call, since Gitea's holds the context. Nothing can fail as long as it does not ask for the
-// version.
-func (h *giteaHost) client(ctx context.Context) *gitea.Client {
+// newClient returns a client for one call, because Gitea's client stores the context. NewClient cannot fail when its version
+// check is disabled.
+func (h *giteaHost) newClient(ctx context.Context) *gitea.Client {
 	client, _ := gitea.NewClient(h.url, gitea.SetHTTPClient(h.http), gitea.SetContext(ctx), gitea.SetGiteaVersion(""))
 	return client
 }
 
 func giteaOptions(page int) gitea.ListOptions {
-	return gitea.ListOptions{Page: page, PageSize: giteaPage}
+	return gitea.ListOptions{Page: page, PageSize: giteaPageSize}
 }
 
-func nextAtGitea(resp *gitea.Response, page, items int) int {
+func nextGiteaPage(resp *gitea.Response, page, items int) int {
 	if resp == nil {
 		return 0
 	}
-	return nextPage(resp.Response, page, resp.NextPage, items == giteaPage)
+	return nextPage(resp.Response, page, resp.NextPage, items == giteaPageSize)
 }
 
-// post adds a status; Gitea shows the latest of each context.
-func (h *giteaHost) post(ctx context.Context, s commitstatus.Status) error {
-	_, _, err := h.client(ctx).CreateStatus(h.owner, h.name, s.Commit, gitea.CreateStatusOption{
+// postStatus adds a status. Gitea shows the latest one of each context.
+func (h *giteaHost) postStatus(ctx context.Context, s commitstatus.Status) error {
+	_, _, err := h.newClient(ctx).CreateStatus(h.owner, h.name, s.Commit, gitea.CreateStatusOption{
 		State: gitea.StatusState(s.State), Context: s.Context, Description: s.Description, TargetURL: s.URL,
 	})
-	if h.lost(ctx, err, s.Commit) {
+	if h.isMissingCommitError(ctx, err, s.Commit) {
 		return &Error{Class: ErrRejected, Detail: "there is no such commit"}
 	}
 	return err
 }
 
-// lost says that Gitea failed because it does not have the commit, which it calls an error of its own.
-func (h *giteaHost) lost(ctx context.Context, err error, commit string) bool {
-	failed, ok := errors.AsType[*Error](err)
-	if !ok || failed.Status != http.StatusInternalServerError {
+// isMissingCommitError reports whether err was caused by an unknown commit. Gitea answers that with HTTP 500, so a second
+// request checks whether the commit exists.
+func (h *giteaHost) isMissingCommitError(ctx context.Context, err error, commit string) bool {
+	apiErr, ok := errors.AsType[*Error](err)
+	if !ok || apiErr.Status != http.StatusInternalServerError {
 		return false
 	}
-	_, _, err = h.client(ctx).GetSingleCommit(h.owner, h.name, commit)
-	return err != nil && errors.Is(classed(ctx, err), ErrNotFound)
+	_, _, err = h.newClient(ctx).GetSingleCommit(h.owner, h.name, commit)
+	return err != nil && errors.Is(classifyError(ctx, err), ErrNotFound)
 }
 
-func (h *giteaHost) pullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
+func (h *giteaHost) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := gitea.ListPullRequestsOptions{State: gitea.StateOpen, ListOptions: giteaOptions(page)}
-	some, resp, err := h.client(ctx).ListRepoPullRequests(h.owner, h.name, opts)
-	return convert(some, giteaPullRequest), nextAtGitea(resp, page, len(some)), err
+	items, resp, err := h.newClient(ctx).ListRepoPullRequests(h.owner, h.name, opts)
+	return convertAll(items, convertGiteaPullRequest), nextGiteaPage(resp, page, len(items)), err
 }
 
-// giteaPullRequest counts one as a fork also if the repository that it came from is gone.
-func giteaPullRequest(pr *gitea.PullRequest) PullRequest {
+// convertGiteaPullRequest converts a pull request. One whose source repository was deleted counts as a fork.
+func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	out := PullRequest{
 		Number: int(pr.Index), HeadRef: fmt.Sprintf("refs/pull/%d/head", pr.Index), Fork: true,
 		Author: giteaLogin(pr.Poster), MergedBy: giteaLogin(pr.MergedBy), URL: pr.HTMLURL,
@@ -114,35 +115,35 @@ func giteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	return out
 }
 
-// pullRequestsFrom goes through the list of issues, because that of pull requests has no filter for authors or branches. An issue
-// does not say its branch, so the likely ones are read until one matches.
-func (h *giteaHost) pullRequestsFrom(ctx context.Context, author, branch string, page int) ([]OwnPullRequest, int, error) {
+// listPullRequestsFrom lists issues, because the list of pull requests cannot be filtered by author or branch. An issue does
+// not include its branch, so the likely pull requests are fetched until one matches.
+func (h *giteaHost) listPullRequestsFrom(ctx context.Context, author, branch string, page int) ([]OwnPullRequest, int, error) {
 	opts := gitea.ListIssueOption{State: gitea.StateAll, Type: gitea.IssueTypePull, CreatedBy: author, ListOptions: giteaOptions(page)}
-	issues, resp, err := h.client(ctx).ListRepoIssues(h.owner, h.name, opts)
+	issues, resp, err := h.newClient(ctx).ListRepoIssues(h.owner, h.name, opts)
 	if err != nil {
 		return nil, 0, err
 	}
-	issues = present(issues)
+	issues = withoutNils(issues)
 	slices.SortFunc(issues, func(a, b *gitea.Issue) int { return cmp.Compare(b.Index, a.Index) })
 	all := make([]OwnPullRequest, len(issues))
 	for i, issue := range issues {
 		if issue.State != gitea.StateOpen && !strings.Contains(issue.Body, branch) {
 			continue
 		}
-		pr, _, err := h.client(ctx).GetPullRequest(h.owner, h.name, issue.Index)
+		pr, _, err := h.newClient(ctx).GetPullRequest(h.owner, h.name, issue.Index)
 		if err != nil {
 			return nil, 0, err
 		}
 		if pr != nil && pr.Head != nil && pr.Head.Name == branch { // Ref changes when the branch is deleted
-			all[i] = OwnPullRequest{giteaPullRequest(pr), Description{pr.Title, pr.Body}, pr.State == gitea.StateOpen, pr.HasMerged}
+			all[i] = OwnPullRequest{convertGiteaPullRequest(pr), Description{pr.Title, pr.Body}, pr.State == gitea.StateOpen, pr.HasMerged}
 			break
 		}
 	}
-	return all, nextAtGitea(resp, page, len(issues)), nil
+	return all, nextGiteaPage(resp, page, len(issues)), nil
 }
 
 func (h *giteaHost) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
-	pr, _, err := h.client(ctx).CreatePullRequest(h.owner, h.name, gitea.CreatePullRequestOption{Base: base, Head: branch, Title: text.Title, Body: text.Body})
+	pr, _, err := h.newClient(ctx).CreatePullRequest(h.owner, h.name, gitea.CreatePullRequestOption{Base: base, Head: branch, Title: text.Title, Body: text.Body})
 	if err != nil || pr == nil {
 		return 0, err
 	}
@@ -154,7 +155,7 @@ func (h *giteaHost) editPullRequest(ctx context.Context, number int, text Descri
 	if closeIt {
 		opts.State = new(gitea.StateClosed)
 	}
-	_, _, err := h.client(ctx).EditPullRequest(h.owner, h.name, int64(number), opts)
+	_, _, err := h.newClient(ctx).EditPullRequest(h.owner, h.name, int64(number), opts)
 	return err
 }
 
@@ -165,27 +166,30 @@ func giteaLogin(u *gitea.User) string {
 	return u.UserName
 }
 
-func (h *giteaHost) tip(ctx context.Context, branch string) (string, error) {
-	b, _, err := h.client(ctx).GetRepoBranch(h.owner, h.name, branch)
+func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error) {
+	b, _, err := h.newClient(ctx).GetRepoBranch(h.owner, h.name, branch)
 	if err != nil || b == nil || b.Commit == nil {
 		return "", err
 	}
 	return b.Commit.ID, nil
 }
 
-// merged knows of merges, squashes, and the last commit of what was rebased.
-func (h *giteaHost) merged(ctx context.Context, branch, commit string) (PullRequest, error) {
-	pr, _, err := h.client(ctx).GetCommitPullRequest(h.owner, h.name, commit)
-	if err != nil || pr == nil || !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
+// findMergedPullRequest recognizes merge commits, squash commits, and the last commit of a rebase.
+func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
+	pr, _, err := h.newClient(ctx).GetCommitPullRequest(h.owner, h.name, commit)
+	if err != nil || pr == nil {
 		return PullRequest{}, err
+	}
+	if !pr.HasMerged || pr.Base == nil || pr.Base.Ref != branch {
+		return PullRequest{}, nil
 	}
 	// Gitea reports the present tip of the source branch as the head, even after the merge. The pull request's own ref stays.
-	out := giteaPullRequest(pr)
-	refs, _, err := h.client(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
-	if err != nil && !errors.Is(classed(ctx, err), ErrNotFound) { // an administrator can clean up these refs
+	out := convertGiteaPullRequest(pr)
+	refs, _, err := h.newClient(ctx).GetRepoRefs(h.owner, h.name, out.HeadRef)
+	if err != nil && !errors.Is(classifyError(ctx, err), ErrNotFound) { // an administrator can clean up these refs
 		return PullRequest{}, err
 	}
-	for _, ref := range present(refs) {
+	for _, ref := range withoutNils(refs) {
 		if ref.Ref == out.HeadRef && ref.Object != nil {
 			out.Head = ref.Object.SHA
 		}
@@ -193,73 +197,73 @@ func (h *giteaHost) merged(ctx context.Context, branch, commit string) (PullRequ
 	return out, nil
 }
 
-func (h *giteaHost) me(ctx context.Context) (string, error) {
-	user, _, err := h.client(ctx).GetMyUserInfo()
+func (h *giteaHost) currentUser(ctx context.Context) (string, error) {
+	user, _, err := h.newClient(ctx).GetMyUserInfo()
 	return giteaLogin(user), err
 }
 
-// comments come all at once: Gitea's list of them has no pages.
-func (h *giteaHost) comments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
+// listComments returns all comments at once, because Gitea does not paginate them.
+func (h *giteaHost) listComments(ctx context.Context, number int, since time.Time, page int) ([]Comment, int, error) {
 	opts := gitea.ListIssueCommentOptions{ListOptions: giteaOptions(page), Since: since}
-	some, resp, err := h.client(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
-	return convert(some, func(c *gitea.Comment) Comment {
+	items, resp, err := h.newClient(ctx).ListIssueComments(h.owner, h.name, int64(number), opts)
+	return convertAll(items, func(c *gitea.Comment) Comment {
 		return Comment{ID: c.ID, Author: giteaLogin(c.Poster), Body: c.Body, At: c.Updated, Edited: !c.Updated.Equal(c.Created)}
-	}), nextAtGitea(resp, page, 0), err // never a full page: the next would repeat it
+	}), nextGiteaPage(resp, page, 0), err // never a full page: the next would repeat it
 }
 
-func (h *giteaHost) write(ctx context.Context, number int, body string) error {
-	_, _, err := h.client(ctx).CreateIssueComment(h.owner, h.name, int64(number), gitea.CreateIssueCommentOption{Body: body})
+func (h *giteaHost) createComment(ctx context.Context, number int, body string) error {
+	_, _, err := h.newClient(ctx).CreateIssueComment(h.owner, h.name, int64(number), gitea.CreateIssueCommentOption{Body: body})
 	return err
 }
 
-func (h *giteaHost) edit(ctx context.Context, _ int, id int64, body string) error {
-	_, _, err := h.client(ctx).EditIssueComment(h.owner, h.name, id, gitea.EditIssueCommentOption{Body: body})
+func (h *giteaHost) editComment(ctx context.Context, _ int, id int64, body string) error {
+	_, _, err := h.newClient(ctx).EditIssueComment(h.owner, h.name, id, gitea.EditIssueCommentOption{Body: body})
 	return err
 }
 
-func (h *giteaHost) remove(ctx context.Context, _ int, id int64) error {
-	_, err := h.client(ctx).DeleteIssueComment(h.owner, h.name, id)
+func (h *giteaHost) deleteComment(ctx context.Context, _ int, id int64) error {
+	_, err := h.newClient(ctx).DeleteIssueComment(h.owner, h.name, id)
 	return err
 }
 
-// role needs a token of a user who administers the repository; Gitea refuses others.
-func (h *giteaHost) role(ctx context.Context, user string) (Role, error) {
-	result, _, err := h.client(ctx).CollaboratorPermission(h.owner, h.name, user)
+// userRole needs the token of a repository administrator. Gitea refuses other tokens.
+func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
+	result, _, err := h.newClient(ctx).CollaboratorPermission(h.owner, h.name, user)
 	if err != nil || result == nil {
 		return None, err
 	}
 	return map[gitea.AccessMode]Role{"read": Read, "write": Write, "admin": Admin, "owner": Admin}[result.Permission], nil
 }
 
-// reviews leaves out those that are only comments, asked for, or not sent yet.
-func (h *giteaHost) reviews(ctx context.Context, number, page int) ([]Review, int, error) {
-	some, resp, err := h.client(ctx).ListPullReviews(h.owner, h.name, int64(number), gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
-	return convert(some, func(r *gitea.PullReview) Review {
+// listReviews returns zero values for comment-only reviews, review requests and unsubmitted reviews.
+func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
+	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number), gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
+	return convertAll(items, func(r *gitea.PullReview) Review {
 		if r.State != gitea.ReviewStateApproved && r.State != gitea.ReviewStateRequestChanges {
 			return Review{}
 		}
 		return Review{Author: giteaLogin(r.Reviewer), Commit: r.CommitID, At: r.Submitted, Approved: r.State == gitea.ReviewStateApproved && !r.Dismissed}
-	}), nextAtGitea(resp, page, len(some)), err
+	}), nextGiteaPage(resp, page, len(items)), err
 }
 
 // maxTeams bounds the teams of an organization that are checked.
 const maxTeams = 1000
 
-// inTeam finds the team's number by its name: the host tells its members by no other. Who asks must own the
+// isTeamMember first resolves the team's name to its ID, which the membership API requires. The token's user must own the
 // organization or be in the team.
-func (h *giteaHost) inTeam(ctx context.Context, team, user string) (bool, error) {
+func (h *giteaHost) isTeamMember(ctx context.Context, team, user string) (bool, error) {
 	org, name, ok := strings.Cut(team, "/")
 	if !ok {
 		return false, nil
 	}
-	all, err := pages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
-		some, resp, err := h.client(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
-		return present(some), nextAtGitea(resp, page, len(some)), err
+	all, err := readAllPages(maxTeams, func(page int) ([]*gitea.Team, int, error) {
+		items, resp, err := h.newClient(ctx).ListOrgTeams(org, gitea.ListTeamsOptions{ListOptions: giteaOptions(page)})
+		return withoutNils(items), nextGiteaPage(resp, page, len(items)), err
 	})
 	i := slices.IndexFunc(all, func(t *gitea.Team) bool { return strings.EqualFold(t.Name, name) })
 	if err != nil || i < 0 {
 		return false, err
 	}
-	_, _, err = h.client(ctx).GetTeamMember(all[i].ID, user)
+	_, _, err = h.newClient(ctx).GetTeamMember(all[i].ID, user)
 	return err == nil, err
 }

@@ -13,40 +13,41 @@ import (
 	gitlab "gitlab.com/gitlab-org/api/client-go/v2"
 )
 
-// GitLab is gitlab.com and self-managed ones.
-var GitLab = register("gitlab", gitLabMake{})
+// GitLab is gitlab.com and self-managed GitLab.
+var GitLab = register("gitlab", gitLabProvider{})
 
-type gitLabMake struct{}
+type gitLabProvider struct{}
 
-// about has the longest comment of
+// info takes the comment limit from
 // https://docs.gitlab.com/administration/instance_limits/#size-of-comments-and-descriptions-of-issues-merge-requests-and-epics
-func (gitLabMake) about() about {
-	return about{kind: GitLab, rank: 2, name: "GitLab", proposal: "merge request", domains: []string{"gitlab.com"}, nested: true, comment: 1_000_000, login: "oauth2"}
+func (gitLabProvider) info() providerInfo {
+	return providerInfo{kind: GitLab, rank: 2, name: "GitLab", pullRequestTerm: "merge request", domains: []string{"gitlab.com"}, hasSubgroups: true, maxCommentBytes: 1_000_000, gitUser: "oauth2"}
 }
 
-func (gitLabMake) api(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
+func (gitLabProvider) apiURL(web *url.URL) *url.URL { return web.JoinPath("api/v4/") }
 
-func (gitLabMake) open(at address, _ Config, as credential) (forge, error) {
-	client, err := gitlab.NewAuthSourceClient(gitlab.Unauthenticated{}, // our own client signs, see exchange
-		gitlab.WithBaseURL(at.api().String()), gitlab.WithHTTPClient(at.client(as)), gitlab.WithoutRetries(),
+func (gitLabProvider) newForge(addr address, _ Config, cred credential) (forge, error) {
+	client, err := gitlab.NewAuthSourceClient(gitlab.Unauthenticated{}, // apiTransport adds the token
+		gitlab.WithBaseURL(addr.apiURL().String()), gitlab.WithHTTPClient(addr.newHTTPClient(cred)), gitlab.WithoutRetries(),
 		gitlab.WithURLWarningLogger(slog.New(slog.DiscardHandler)))
-	return &gitLab{at.path, client}, err
+	return &gitLab{addr.path, client}, err
 }
 
-// proof is that of a signing token, or else the secret itself, which says nothing of the body:
+// webhookProof reads the signature if the secret is a signing token. Otherwise GitLab sends the secret itself, which does not
+// cover the body and is checked immediately. See
 // https://docs.gitlab.com/user/project/integrations/webhooks/#delivery-headers.
-func (gitLabMake) proof(header http.Header, secret string) (Proof, bool) {
+func (gitLabProvider) webhookProof(header http.Header, secret string) (Proof, bool) {
 	if strings.HasPrefix(secret, signingPrefix) {
-		return standard(header, secret)
+		return parseStandardWebhook(header, secret)
 	}
-	p := Proof{shown: header.Get("X-Gitlab-Token")}
-	return p, p.shown != "" && p.Holds(nil, secret, time.Time{})
+	p := Proof{token: header.Get("X-Gitlab-Token")}
+	return p, p.token != "" && p.Holds(nil, secret, time.Time{})
 }
 
-// heard reads the kind of event from the body, which GitLab repeats in a header in other words.
+// parseWebhook takes the event type from the body rather than from the header, which uses different names. See
 // https://docs.gitlab.com/user/project/integrations/webhook_events/
-func (gitLabMake) heard(_ http.Header, body []byte) (Heard, error) {
-	var p struct {
+func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (Heard, error) {
+	var payload struct {
 		Kind    string `json:"object_kind"`
 		Ref     string `json:"ref"`
 		After   string `json:"after"`
@@ -61,49 +62,49 @@ func (gitLabMake) heard(_ http.Header, body []byte) (Heard, error) {
 			IID int `json:"iid"`
 		} `json:"merge_request"`
 	}
-	err := json.Unmarshal(body, &p)
-	heard := Heard{Repository: p.Project.Path}
-	switch p.Kind {
+	err := json.Unmarshal(body, &payload)
+	event := Heard{Repository: payload.Project.Path}
+	switch payload.Kind {
 	case "push", "tag_push":
-		heard.Ref = p.Ref
-		heard.After = p.After
+		event.Ref = payload.Ref
+		event.After = payload.After
 	case "merge_request":
-		heard.Number = p.Attributes.IID
+		event.Number = payload.Attributes.IID
 	case "note":
-		if p.Attributes.NoteableType == "MergeRequest" {
-			heard.Number = p.MergeRequest.IID
+		if payload.Attributes.NoteableType == "MergeRequest" {
+			event.Number = payload.MergeRequest.IID
 		}
 	}
-	return heard, err
+	return event, err
 }
 
-// gitLab is gitlab.com or a self-managed GitLab.
+// gitLab is the [forge] for gitlab.com and self-managed GitLab.
 type gitLab struct {
 	path   string
 	client *gitlab.Client
 }
 
-// gitLabPage is short, since texts of a million characters may be on it.
-const gitLabPage = 20
+// gitLabPageSize is small, because each item may have a text of a million characters.
+const gitLabPageSize = 20
 
 func gitLabOptions(page int) gitlab.ListOptions {
-	return gitlab.ListOptions{Page: int64(page), PerPage: gitLabPage}
+	return gitlab.ListOptions{Page: int64(page), PerPage: gitLabPageSize}
 }
 
-func nextAtGitLab(resp *gitlab.Response, page, items int) int {
+func nextGitLabPage(resp *gitlab.Response, page, items int) int {
 	if resp == nil {
 		return 0
 	}
-	return nextPage(resp.Response, page, int(resp.NextPage), items == gitLabPage)
+	return nextPage(resp.Response, page, int(resp.NextPage), items == gitLabPageSize)
 }
 
-func (h *gitLab) pullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
+func (h *gitLab) listPullRequests(ctx context.Context, page int) ([]PullRequest, int, error) {
 	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("opened"), ListOptions: gitLabOptions(page)}
-	some, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
-	return convert(some, gitLabPullRequest), nextAtGitLab(resp, page, len(some)), err
+	items, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
+	return convertAll(items, convertGitLabMergeRequest), nextGitLabPage(resp, page, len(items)), err
 }
 
-func gitLabPullRequest(mr *gitlab.BasicMergeRequest) PullRequest {
+func convertGitLabMergeRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	pr := PullRequest{
 		Number: int(mr.IID), Head: mr.SHA, HeadRef: fmt.Sprintf("refs/merge-requests/%d/head", mr.IID), Base: mr.TargetBranch,
 		Fork: mr.SourceProjectID != mr.TargetProjectID, URL: mr.WebURL,
@@ -120,13 +121,13 @@ func gitLabPullRequest(mr *gitlab.BasicMergeRequest) PullRequest {
 	return pr
 }
 
-func (h *gitLab) pullRequestsFrom(ctx context.Context, _, branch string, page int) ([]OwnPullRequest, int, error) {
+func (h *gitLab) listPullRequestsFrom(ctx context.Context, _, branch string, page int) ([]OwnPullRequest, int, error) {
 	opts := &gitlab.ListProjectMergeRequestsOptions{State: new("all"), SourceBranch: &branch, ListOptions: gitLabOptions(page)}
-	some, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
-	return convert(some, func(mr *gitlab.BasicMergeRequest) OwnPullRequest {
-		merged := mr.State == "merged" || mr.State == "locked" // which it is while it is being merged
-		return OwnPullRequest{gitLabPullRequest(mr), Description{mr.Title, mr.Description}, mr.State == "opened", merged}
-	}), nextAtGitLab(resp, page, len(some)), err
+	items, resp, err := h.client.MergeRequests.ListProjectMergeRequests(h.path, opts, gitlab.WithContext(ctx))
+	return convertAll(items, func(mr *gitlab.BasicMergeRequest) OwnPullRequest {
+		merged := mr.State == "merged" || mr.State == "locked" // "locked" means that the merge is in progress
+		return OwnPullRequest{convertGitLabMergeRequest(mr), Description{mr.Title, mr.Description}, mr.State == "opened", merged}
+	}), nextGitLabPage(resp, page, len(items)), err
 }
 
 func (h *gitLab) createPullRequest(ctx context.Context, base, branch string, text Description) (int, error) {
@@ -147,7 +148,7 @@ func (h *gitLab) editPullRequest(ctx context.Context, number int, text Descripti
 	return err
 }
 
-func (h *gitLab) tip(ctx context.Context, branch string) (string, error) {
+func (h *gitLab) branchTip(ctx context.Context, branch string) (string, error) {
 	b, _, err := h.client.Branches.GetBranch(h.path, branch, gitlab.WithContext(ctx))
 	if err != nil || b == nil || b.Commit == nil {
 		return "", err
@@ -155,19 +156,19 @@ func (h *gitLab) tip(ctx context.Context, branch string) (string, error) {
 	return b.Commit.ID, nil
 }
 
-// merged asks for the merge requests that introduced the commit.
+// findMergedPullRequest searches the merge requests that introduced the commit. See
 // https://docs.gitlab.com/api/commits/#list-merge-requests-associated-with-a-commit
-func (h *gitLab) merged(ctx context.Context, branch, commit string) (PullRequest, error) {
+func (h *gitLab) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	all, _, err := h.client.Commits.ListMergeRequestsByCommit(h.path, commit, gitlab.WithContext(ctx))
-	for _, mr := range present(all) {
+	for _, mr := range withoutNils(all) {
 		if mr.State == "merged" && mr.TargetBranch == branch {
-			return gitLabPullRequest(mr), nil
+			return convertGitLabMergeRequest(mr), nil
 		}
 	}
 	return PullRequest{}, err
 }
 
-func (h *gitLab) me(ctx context.Context) (string, error) {
+func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 	user, _, err := h.client.Users.CurrentUser(gitlab.WithContext(ctx))
 	if err != nil || user == nil {
 		return "", err
@@ -175,37 +176,38 @@ func (h *gitLab) me(ctx context.Context) (string, error) {
 	return user.Username, nil
 }
 
-// comments leaves out what GitLab itself notes, and what only members of the project can read.
-func (h *gitLab) comments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
+// listComments returns zero values for system notes and for internal notes, which only project members can read.
+func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
 	opts := &gitlab.ListMergeRequestNotesOptions{ListOptions: gitLabOptions(page), Sort: new("asc")}
-	some, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))
-	return convert(some, func(n *gitlab.Note) Comment {
-		if n.System || n.Internal || n.CreatedAt == nil || n.UpdatedAt == nil {
+	items, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))
+	return convertAll(items, func(n *gitlab.Note) Comment {
+		hasTimes := n.CreatedAt != nil && n.UpdatedAt != nil
+		if n.System || n.Internal || !hasTimes {
 			return Comment{}
 		}
 		return Comment{ID: n.ID, Author: n.Author.Username, Body: n.Body, At: *n.UpdatedAt, Edited: !n.UpdatedAt.Equal(*n.CreatedAt)}
-	}), nextAtGitLab(resp, page, len(some)), err
+	}), nextGitLabPage(resp, page, len(items)), err
 }
 
-func (h *gitLab) write(ctx context.Context, number int, body string) error {
+func (h *gitLab) createComment(ctx context.Context, number int, body string) error {
 	_, _, err := h.client.Notes.CreateMergeRequestNote(h.path, int64(number), &gitlab.CreateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
 	return err
 }
 
-func (h *gitLab) edit(ctx context.Context, number int, id int64, body string) error {
+func (h *gitLab) editComment(ctx context.Context, number int, id int64, body string) error {
 	_, _, err := h.client.Notes.UpdateMergeRequestNote(h.path, int64(number), id, &gitlab.UpdateMergeRequestNoteOptions{Body: &body}, gitlab.WithContext(ctx))
 	return err
 }
 
-func (h *gitLab) remove(ctx context.Context, number int, id int64) error {
+func (h *gitLab) deleteComment(ctx context.Context, number int, id int64) error {
 	_, err := h.client.Notes.DeleteMergeRequestNote(h.path, int64(number), id, gitlab.WithContext(ctx))
 	return err
 }
 
-// role looks up the user's number by name, and then the membership, that of groups included.
+// userRole resolves the user's ID and reads the project membership, including that inherited from groups. See
 // https://docs.gitlab.com/api/members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
-func (h *gitLab) role(ctx context.Context, user string) (Role, error) {
-	id, err := h.userID(ctx, user)
+func (h *gitLab) userRole(ctx context.Context, user string) (Role, error) {
+	id, err := h.findUserID(ctx, user)
 	if err != nil || id == 0 {
 		return None, err
 	}
@@ -223,19 +225,20 @@ func (h *gitLab) role(ctx context.Context, user string) (Role, error) {
 	return None, nil
 }
 
-// userID is zero if there is no such user.
-func (h *gitLab) userID(ctx context.Context, user string) (int64, error) {
+// findUserID returns the ID for a user name, or 0 if there is no such user.
+func (h *gitLab) findUserID(ctx context.Context, user string) (int64, error) {
 	found, _, err := h.client.Users.ListUsers(&gitlab.ListUsersOptions{Username: &user}, gitlab.WithContext(ctx))
-	if found = present(found); err != nil || len(found) != 1 || !strings.EqualFold(found[0].Username, user) {
+	found = withoutNils(found)
+	if err != nil || len(found) != 1 || !strings.EqualFold(found[0].Username, user) {
 		return 0, err
 	}
 	return found[0].ID, nil
 }
 
-// inTeam knows the members of the groups above, too, who are members of each below.
+// isTeamMember includes members inherited from parent groups. See
 // https://docs.gitlab.com/api/group_members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
-func (h *gitLab) inTeam(ctx context.Context, team, user string) (bool, error) {
-	id, err := h.userID(ctx, user)
+func (h *gitLab) isTeamMember(ctx context.Context, team, user string) (bool, error) {
+	id, err := h.findUserID(ctx, user)
 	if err != nil || id == 0 {
 		return false, err
 	}
@@ -243,19 +246,19 @@ func (h *gitLab) inTeam(ctx context.Context, team, user string) (bool, error) {
 	return member != nil && member.State == "active", err
 }
 
-// reviews are approvals, all at once, which GitLab gives to a merge request rather than to a commit. The commit is the
-// version that was there at the time, or empty where GitLab does not say when.
-func (h *gitLab) reviews(ctx context.Context, number, _ int) ([]Review, int, error) {
-	given, _, err := h.client.MergeRequestApprovals.GetConfiguration(h.path, int64(number), gitlab.WithContext(ctx))
-	if err != nil || given == nil {
+// listReviews returns all approvals as one page. GitLab attaches approvals to a merge request rather than to a commit, so
+// Commit is the head at the time of the approval. It is empty if GitLab does not report that time.
+func (h *gitLab) listReviews(ctx context.Context, number, _ int) ([]Review, int, error) {
+	approvals, _, err := h.client.MergeRequestApprovals.GetConfiguration(h.path, int64(number), gitlab.WithContext(ctx))
+	if err != nil || approvals == nil {
 		return nil, 0, err
 	}
-	versions, err := pages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
+	versions, err := readAllPages(maxReviews, func(page int) ([]*gitlab.MergeRequestDiffVersion, int, error) {
 		opts := &gitlab.GetMergeRequestDiffVersionsOptions{ListOptions: gitLabOptions(page)}
-		some, resp, err := h.client.MergeRequests.GetMergeRequestDiffVersions(h.path, int64(number), opts, gitlab.WithContext(ctx))
-		return present(some), nextAtGitLab(resp, page, len(some)), err
+		items, resp, err := h.client.MergeRequests.GetMergeRequestDiffVersions(h.path, int64(number), opts, gitlab.WithContext(ctx))
+		return withoutNils(items), nextGitLabPage(resp, page, len(items)), err
 	})
-	return convert(given.ApprovedBy, func(a *gitlab.MergeRequestApproverUser) Review {
+	return convertAll(approvals.ApprovedBy, func(a *gitlab.MergeRequestApproverUser) Review {
 		switch {
 		case a.User == nil:
 			return Review{}
@@ -266,14 +269,14 @@ func (h *gitLab) reviews(ctx context.Context, number, _ int) ([]Review, int, err
 	}), 0, err
 }
 
-// headAt is the head of the latest version that was not made after.
+// headAt returns the head commit of the latest version created at or before the time at, or "" if there is none.
 func headAt(versions []*gitlab.MergeRequestDiffVersion, at time.Time) string {
 	var head string
-	var since time.Time
+	var latest time.Time
 	for _, v := range versions {
-		if v.CreatedAt != nil && !v.CreatedAt.After(at) && !v.CreatedAt.Before(since) {
+		if v.CreatedAt != nil && !v.CreatedAt.After(at) && !v.CreatedAt.Before(latest) {
 			head = v.HeadCommitSHA
-			since = *v.CreatedAt
+			latest = *v.CreatedAt
 		}
 	}
 	return head

@@ -15,7 +15,7 @@ import (
 // GitLab makes each status a job of the newest pipeline of its commit and ref, and creates a pipeline if there is none:
 // https://docs.gitlab.com/ci/ci_cd_for_external_repos/external_commit_statuses/
 const (
-	// gitLabStatusRef is no branch, so its pipeline has none of the project's jobs. A rollout or a drift would otherwise
+	// gitLabStatusRef is not a branch, so its pipeline has none of the project's jobs. Otherwise a rollout or drift would
 	// delay or fail the project's own pipeline.
 	gitLabStatusRef = "quorate/status"
 	// minPendingAge limits how often a pending job is replaced, because a pipeline takes only so many jobs.
@@ -24,7 +24,7 @@ const (
 	maxPipelines = 1000
 )
 
-// gitLabStates has no word for an error of our own.
+// gitLabStates maps states to GitLab's, which do not distinguish Error from Failure.
 var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
 	commitstatus.Pending: gitlab.Pending,
 	commitstatus.Success: gitlab.Success,
@@ -32,15 +32,16 @@ var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
 	commitstatus.Error:   gitlab.Failed,
 }
 
-func (h *gitLab) post(ctx context.Context, s commitstatus.Status) error {
+func (h *gitLab) postStatus(ctx context.Context, s commitstatus.Status) error {
 	err := h.replaceStatus(ctx, s)
 	failure, ok := errors.AsType[*Error](err)
 	if ok && errors.Is(failure, ErrNotFound) && strings.Contains(strings.ToLower(failure.Detail), "commit") {
-		failure.Class = ErrRejected // rather than a project that is not shown to us
+		failure.Class = ErrRejected // the commit is unknown, as opposed to the project being hidden
 	}
 	return err
 }
 
+// replaceStatus posts s and finishes the pending jobs that earlier statuses of its context have left.
 func (h *gitLab) replaceStatus(ctx context.Context, s commitstatus.Status) error {
 	pending, err := h.listPendingJobs(ctx, s)
 	if err != nil {
@@ -76,19 +77,19 @@ func (h *gitLab) replacePendingJobs(ctx context.Context, s commitstatus.Status, 
 	return err
 }
 
-// listPendingJobs has at most one job of each pipeline.
+// listPendingJobs returns the pending jobs for the commit and context of s. Each pipeline has at most one.
 func (h *gitLab) listPendingJobs(ctx context.Context, s commitstatus.Status) ([]*gitlab.CommitStatus, error) {
-	jobs, err := pages(maxPipelines, func(page int) ([]*gitlab.CommitStatus, int, error) {
+	jobs, err := readAllPages(maxPipelines, func(page int) ([]*gitlab.CommitStatus, int, error) {
 		opts := &gitlab.GetCommitStatusesOptions{Name: &s.Context, ListOptions: gitLabOptions(page)}
-		some, resp, err := h.client.Commits.GetCommitStatuses(h.path, s.Commit, opts, gitlab.WithContext(ctx))
-		return present(some), nextAtGitLab(resp, page, len(some)), err
+		items, resp, err := h.client.Commits.GetCommitStatuses(h.path, s.Commit, opts, gitlab.WithContext(ctx))
+		return withoutNils(items), nextGitLabPage(resp, page, len(items)), err
 	})
 	return slices.DeleteFunc(jobs, func(job *gitlab.CommitStatus) bool {
 		return job.Name != s.Context || job.Status != string(gitlab.Pending)
 	}), err
 }
 
-// finishJobs leaves alone the pipelines that have been archived or deleted.
+// finishJobs sets each job to a final state. It skips pipelines that have been archived or deleted.
 func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*gitlab.CommitStatus, state gitlab.BuildStateValue) error {
 	for _, job := range jobs {
 		opts := newStatusOptions(s)
@@ -103,7 +104,8 @@ func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*
 	return nil
 }
 
-// setStatus adds a merge check to the merge request's own pipeline, the only one that can block the merge.
+// setStatus creates or updates the job for s. A merge check goes to the merge request's own pipeline, which is the only one
+// that can block the merge. Other statuses go to the pipeline of gitLabStatusRef.
 func (h *gitLab) setStatus(ctx context.Context, s commitstatus.Status) (*gitlab.CommitStatus, error) {
 	opts := newStatusOptions(s)
 	if !s.MergeCheck {

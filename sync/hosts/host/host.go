@@ -1,12 +1,11 @@
-// Package host answers: how do we read pull requests and reviews on a Git host, and post to it?
+// Package host reads pull requests and reviews from a Git host, and posts statuses and comments to it.
 //
-// Start with [Host], the one interface, and register.go, which says what a kind of host needs. github.go, gitlab.go and gitea.go
-// have what is special about each, hosted.go has what they share, and plain.go is Git without a host. All requests go
-// through exchange.go. It bounds time and size, obeys rate limits, and turns every answer that is not a success into
-// one of the classes of errors.go. cache.go makes repeated reads conditional.
+// Start with the [Host] interface, and with register.go, which defines what a kind of host must implement. github.go,
+// gitlab.go and gitea.go are the implementations, hosted.go has their shared logic, and plain.go covers Git without a host.
+// All requests go through transport.go, which bounds time and size, obeys rate limits, and maps error responses to the
+// classes in errors.go. cache.go makes repeated reads conditional.
 //
-// What a host answers comes from strangers. It is bounded, and its author is believed only if the host itself names
-// them.
+// Responses contain untrusted user content. Their size is bounded, and authorship is taken only from the host's own metadata.
 package host
 
 import (
@@ -18,37 +17,37 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Host is a repository's Git host. Its methods may be called side by side. Their errors are of one of the
-// classes of this package, or the context's.
+// Host is a repository's Git host. It is safe for concurrent use. Errors wrap one of this package's Err… values or the
+// context's error.
 type Host interface {
 	// String names the host in messages: "GitHub at github.com".
 	String() string
 
-	// Post replaces the status of a commit in a context. A status that will never be accepted is
-	// commitstatus.ErrRejected.
+	// Post replaces the status of a commit in a context. It returns commitstatus.ErrRejected if the status will never be
+	// accepted.
 	Post(ctx context.Context, s commitstatus.Status) error
 
-	// PullRequests lists the open ones, by number.
+	// PullRequests lists the open pull requests, sorted by number.
 	PullRequests(ctx context.Context) ([]PullRequest, error)
 
 	// MergeGroups lists the commits that the merge queue of a branch is checking. Each has the number of the last pull
 	// request in it, its own head and ref, and the base; no other field is set.
 	MergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
 
-	// Keep makes a comment the one comment of ours with its name on a pull request: written if there is
-	// none, edited in place if it says something else, left alone if it says the same.
+	// Keep creates our comment with the given name on a pull request, or edits it in place if its text differs. It deletes
+	// any duplicates.
 	Keep(ctx context.Context, number int, r StickyComment) error
 
-	// StickyComments are those of ours on a pull request, by name.
+	// StickyComments returns our sticky comments on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
 
-	// Comments lists what users wrote on a pull request and was made or edited since, oldest first.
+	// Comments lists the comments on a pull request that were created or edited at or after since, oldest first.
 	Comments(ctx context.Context, number int, since time.Time) ([]Comment, error)
 
-	// Role says what a user may do in the repository. A user whom the host does not know may do nothing.
+	// Role returns a user's permission level in the repository, or None for an unknown user.
 	Role(ctx context.Context, user string) (Role, error)
 
-	// Reviews lists each reviewer's last word, by name.
+	// Reviews returns each reviewer's latest review, sorted by reviewer.
 	Reviews(ctx context.Context, number int) ([]Review, error)
 }
 
@@ -65,7 +64,7 @@ type PullRequest struct {
 	MergedBy   string // empty while it is open
 	Fork       bool   // the head comes from another repository
 	URL        string // its web page
-	// Updated moves with every change, comments and reviews among them; hosts count in seconds.
+	// Updated is the time of the last change, including comments and reviews. Its resolution is one second.
 	Updated time.Time
 }
 
@@ -75,8 +74,8 @@ type Comment struct {
 	Author string
 	Body   string
 	At     time.Time // when it was made or last edited
-	// Edited says that the text may be another user's: hosts let those who may write to a repository
-	// edit the comments of those who administer it.
+	// Edited is true if the comment was edited, so the text may not be Author's: hosts let users with write access edit the
+	// comments of administrators.
 	Edited bool
 }
 
@@ -85,13 +84,13 @@ type Role int
 
 // Each role includes those before it.
 const (
-	None  Role = iota // includes who is not known
+	None  Role = iota // also for unknown users
 	Read              // GitLab: guest, planner, reporter
 	Write             // GitHub: write and maintain; GitLab: developer
 	Admin             // GitLab: maintainer and owner; Gitea: admin and owner
 )
 
-// Review is a reviewer's last word on a pull request.
+// Review is a reviewer's latest review of a pull request.
 type Review struct {
 	Author string
 	// Commit is the head that was checked; empty if the host does not say.
@@ -100,50 +99,51 @@ type Review struct {
 	At       time.Time
 }
 
-// Kind is a make of Git host.
+// Kind is a type of Git host, such as GitHub.
 type Kind string
 
-// Git is any repository: statuses are Git notes, and there are no pull requests. Each other make is named in its file.
+// Git is a repository without a host API: statuses are Git notes, and there are no pull requests. The other kinds are
+// declared in the files that implement them.
 const Git Kind = "git"
 
-// Config says which host, and as whom to speak to it.
+// Config identifies a Git host and the credentials for it.
 type Config struct {
 	// Repository is the address that Git uses: a path, or a file, https or ssh URL.
 	Repository string `yaml:"-"`
-	// Kind is the make of the host; empty to tell it by the address, which only knows the public ones.
+	// Kind is the type of host. If it is empty, it is detected from Repository, which works only for the public hosts.
 	Kind Kind `yaml:"kind"`
 	// URL is the host's web address, if it is not that of the repository: https://git.example.com/gitea.
 	URL string `yaml:"url"`
 	// TokenFile holds an access token and is read anew for each request, so that it may be rotated.
 	TokenFile string `yaml:"tokenFile"`
-	// App speaks as a GitHub App rather than with a token.
+	// App authenticates as a GitHub App instead of with a token.
 	App App `yaml:"app"`
-	// Notes is how plain Git posts.
+	// Notes posts the statuses if the kind is Git.
 	Notes commitstatus.Poster `yaml:"-"`
 	// Transport, if set, replaces the network.
 	Transport http.RoundTripper `yaml:"-"`
 }
 
-// Locate says which make of host the repository is on, and its path there: owner/name.
+// Locate returns the kind of the repository's host, and the repository's path there, such as owner/name.
 func Locate(cfg Config) (Kind, string, error) {
-	at, err := locate(cfg)
-	return at.kind, at.path, err
+	addr, err := resolveAddress(cfg)
+	return addr.kind, addr.path, err
 }
 
-// Open chooses the host. It asks nothing of it yet.
+// Open returns the Host for cfg. It makes no request.
 func Open(cfg Config) (Host, error) {
-	at, err := locate(cfg)
+	addr, err := resolveAddress(cfg)
 	if err != nil {
 		return nil, err
 	}
-	if at.kind == Git {
-		return plain{cfg.Notes}, nil
+	if addr.kind == Git {
+		return plainGit{cfg.Notes}, nil
 	}
-	at.transport = cfg.Transport
-	as, err := cfg.credential(at.kind)
+	addr.transport = cfg.Transport
+	cred, err := cfg.newCredential(addr.kind)
 	if err != nil {
-		return nil, fmt.Errorf("speak to %s: %w", at, err)
+		return nil, fmt.Errorf("speak to %s: %w", addr, err)
 	}
-	made, err := at.maker.open(at, cfg, as)
-	return hosted{address: at, forge: made}, err
+	client, err := addr.provider.newForge(addr, cfg, cred)
+	return hostedRepo{address: addr, forge: client}, err
 }

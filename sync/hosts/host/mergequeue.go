@@ -24,19 +24,19 @@ func ParseMergeGroup(ref, branch string) (number int, ok bool) {
 	return number, err == nil
 }
 
-// mergeQueue is a forge whose merge queue needs statuses on commits of its own.
+// mergeQueue is implemented by a forge whose merge queue creates commits that need their own statuses.
 type mergeQueue interface {
-	mergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
+	listMergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
 }
 
-func (h hosted) MergeGroups(ctx context.Context, branch string) ([]PullRequest, error) {
+func (h hostedRepo) MergeGroups(ctx context.Context, branch string) ([]PullRequest, error) {
 	queue, ok := h.forge.(mergeQueue)
 	if !ok {
 		return nil, nil
 	}
-	groups, err := queue.mergeGroups(ctx, branch)
+	groups, err := queue.listMergeGroups(ctx, branch)
 	if err == nil {
-		groups, err = complete(ctx, groups, h.tip)
+		groups, err = resolveBaseCommits(ctx, groups, h.branchTip)
 	}
-	return orNothing(ctx, h.address, groups, "list merge groups", err)
+	return ignoreNotFound(ctx, h.address, groups, "list merge groups", err)
 }

@@ -11,21 +11,21 @@ import (
 	"time"
 )
 
-// How much is read of what users can make as long as they like.
+// Limits on lists that users can make arbitrarily long.
 const (
 	maxPullRequests = 1000
 	maxComments     = 2000
 	maxReviews      = 1000
 )
 
-// pages reads page after page until the host names no next one. Reading more than most items is
-// ErrTooLarge; so is a host that sends us in circles.
-func pages[T any](most int, read func(page int) (items []T, next int, err error)) (all []T, err error) {
-	// GitLab's client panics on a list with a null in it, and what a host answers must not bring us down.
+// readAllPages calls read for each page until it returns 0 as the next page. It returns ErrTooLarge for more than maxItems
+// items, or if the pagination makes no progress.
+func readAllPages[T any](maxItems int, read func(page int) (items []T, next int, err error)) (all []T, err error) {
+	// GitLab's client panics on a list that contains null, and a host's response must not crash the service.
 	defer func() {
-		if what := recover(); what != nil {
+		if recovered := recover(); recovered != nil {
 			all = nil
-			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", what)}
+			err = &Error{Class: ErrUnavailable, Detail: fmt.Sprintf("its answer cannot be read: %v", recovered)}
 		}
 	}()
 	for page := 1; page != 0; {
@@ -34,17 +34,18 @@ func pages[T any](most int, read func(page int) (items []T, next int, err error)
 			return nil, err
 		}
 		all = append(all, items...)
-		if len(all) > most || (next != 0 && (next <= page || len(items) == 0)) {
-			return nil, &Error{Class: ErrTooLarge, Detail: fmt.Sprintf("more than %d", min(most, len(all)))}
+		noProgress := next != 0 && (next <= page || len(items) == 0)
+		if len(all) > maxItems || noProgress {
+			return nil, &Error{Class: ErrTooLarge, Detail: fmt.Sprintf("more than %d", min(maxItems, len(all)))}
 		}
 		page = next
 	}
 	return all, nil
 }
 
-// complete looks up the tip of each base once, and refuses what is no pull request. A base that is gone
-// leaves BaseCommit empty.
-func complete(ctx context.Context, all []PullRequest, tip func(ctx context.Context, branch string) (string, error)) ([]PullRequest, error) {
+// resolveBaseCommits validates pull requests, sets their BaseCommit with one call of tip per base branch, and sorts them by
+// number. BaseCommit stays empty if the base branch no longer exists.
+func resolveBaseCommits(ctx context.Context, all []PullRequest, tip func(ctx context.Context, branch string) (string, error)) ([]PullRequest, error) {
 	tips := map[string]string{}
 	for i := range all {
 		pr := &all[i]
@@ -53,7 +54,7 @@ func complete(ctx context.Context, all []PullRequest, tip func(ctx context.Conte
 		}
 		if _, known := tips[pr.Base]; !known {
 			commit, err := tip(ctx, pr.Base)
-			if err != nil && !errors.Is(classed(ctx, err), ErrNotFound) {
+			if err != nil && !errors.Is(classifyError(ctx, err), ErrNotFound) {
 				return nil, err
 			}
 			tips[pr.Base] = commit
@@ -64,8 +65,8 @@ func complete(ctx context.Context, all []PullRequest, tip func(ctx context.Conte
 	return all, nil
 }
 
-// lastWords keeps each author's last review.
-func lastWords(all []Review) []Review {
+// latestReviews returns each author's latest review, sorted by author. It drops zero values.
+func latestReviews(all []Review) []Review {
 	all = slices.DeleteFunc(all, func(r Review) bool { return r == Review{} })
 	slices.SortStableFunc(all, func(a, b Review) int { return a.At.Compare(b.At) })
 	last := map[string]Review{}
@@ -75,21 +76,22 @@ func lastWords(all []Review) []Review {
 	return slices.SortedFunc(maps.Values(last), func(a, b Review) int { return strings.Compare(a.Author, b.Author) })
 }
 
-// present leaves out the nulls that a host may put into a list.
-func present[T any](all []*T) []*T {
+// withoutNils removes the nulls that a host may put into a list.
+func withoutNils[T any](all []*T) []*T {
 	return slices.DeleteFunc(all, func(p *T) bool { return p == nil })
 }
 
-func convert[From, To any](all []*From, one func(*From) To) []To {
+// convertAll converts each element of all that is not nil.
+func convertAll[From, To any](all []*From, convertOne func(*From) To) []To {
 	var out []To
-	for _, from := range present(all) {
-		out = append(out, one(from))
+	for _, from := range withoutNils(all) {
+		out = append(out, convertOne(from))
 	}
 	return out
 }
 
-// ordered is what was made or edited since, oldest first.
-func ordered(all []Comment, since time.Time) []Comment {
+// commentsSince returns the comments that were created or edited at or after since, oldest first. It drops zero values.
+func commentsSince(all []Comment, since time.Time) []Comment {
 	all = slices.DeleteFunc(all, func(c Comment) bool { return c == Comment{} || c.At.Before(since) })
 	slices.SortStableFunc(all, func(a, b Comment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
 	return all

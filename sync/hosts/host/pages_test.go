@@ -14,7 +14,7 @@ func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
 		"below zero": func(int) int { return -1 }, "for ever": func(page int) int { return page + 1 },
 	} {
 		asked := 0
-		_, err := pages(100, func(page int) ([]int, int, error) {
+		_, err := readAllPages(100, func(page int) ([]int, int, error) {
 			asked++
 			return []int{page}, next(page), nil
 		})
@@ -22,7 +22,7 @@ func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
 			t.Errorf("%s: asked %d times: %v", name, asked, err)
 		}
 	}
-	_, err := pages(100, func(page int) ([]int, int, error) { return nil, page + 1, nil })
+	_, err := readAllPages(100, func(page int) ([]int, int, error) { return nil, page + 1, nil })
 	if !errors.Is(err, ErrTooLarge) {
 		t.Errorf("empty pages without end: %v", err)
 	}
@@ -30,7 +30,7 @@ func TestAHostThatSendsUsInCirclesIsLeft(t *testing.T) {
 
 func TestEachReviewersLastWordCounts(t *testing.T) {
 	at := func(minute int) Review { return Review{Author: "ada", At: noon(minute), Approved: minute == 2} }
-	got := lastWords([]Review{at(3), at(1), at(2), {Author: "aaron", At: noon(1), Approved: true}})
+	got := latestReviews([]Review{at(3), at(1), at(2), {Author: "aaron", At: noon(1), Approved: true}})
 	if len(got) != 2 || got[0].Author != "aaron" || got[1].Approved {
 		t.Errorf("%+v", got)
 	}
@@ -44,15 +44,15 @@ func TestABaseThatIsGoneIsNotAHostThatIs(t *testing.T) {
 	answers := func(commit string, err error) func(context.Context, string) (string, error) {
 		return func(context.Context, string) (string, error) { asked++; return commit, err }
 	}
-	all, err := complete(t.Context(), proposals(), answers("c", nil))
+	all, err := resolveBaseCommits(t.Context(), proposals(), answers("c", nil))
 	if err != nil || asked != 1 || all[0].Number != 3 || all[1].BaseCommit != "c" {
 		t.Errorf("asked %d times: %+v, %v", asked, all, err)
 	}
-	all, err = complete(t.Context(), proposals(), answers("", &Error{Class: ErrNotFound}))
+	all, err = resolveBaseCommits(t.Context(), proposals(), answers("", &Error{Class: ErrNotFound}))
 	if err != nil || len(all) != 2 || all[0].BaseCommit != "" {
 		t.Errorf("gone: %+v, %v", all, err)
 	}
-	if _, err = complete(t.Context(), proposals(), answers("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
+	if _, err = resolveBaseCommits(t.Context(), proposals(), answers("", &Error{Class: ErrUnavailable})); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("down: %v", err)
 	}
 }

@@ -7,23 +7,27 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// plain is a repository without a host around it: there is only what Git itself has.
-type plain struct{ commitstatus.Poster }
+// plainGit implements [Host] for a repository without a host API. It posts statuses and has no pull requests.
+type plainGit struct{ commitstatus.Poster }
 
-func (plain) String() string { return "plain Git" }
+func (plainGit) String() string { return "plain Git" }
 
-func (plain) PullRequests(context.Context) ([]PullRequest, error) { return nil, nil }
+func (plainGit) PullRequests(context.Context) ([]PullRequest, error) { return nil, nil }
 
-func (plain) MergeGroups(context.Context, string) ([]PullRequest, error) { return nil, nil }
+func (plainGit) MergeGroups(context.Context, string) ([]PullRequest, error) { return nil, nil }
 
-func (plain) Keep(context.Context, int, StickyComment) error { return errPlain }
+func (plainGit) Keep(context.Context, int, StickyComment) error { return errNoPullRequests }
 
-func (plain) StickyComments(context.Context, int) (map[string]Comment, error) { return nil, errPlain }
+func (plainGit) StickyComments(context.Context, int) (map[string]Comment, error) {
+	return nil, errNoPullRequests
+}
 
-func (plain) Comments(context.Context, int, time.Time) ([]Comment, error) { return nil, errPlain }
+func (plainGit) Comments(context.Context, int, time.Time) ([]Comment, error) {
+	return nil, errNoPullRequests
+}
 
-func (plain) Role(context.Context, string) (Role, error) { return None, nil }
+func (plainGit) Role(context.Context, string) (Role, error) { return None, nil }
 
-func (plain) Reviews(context.Context, int) ([]Review, error) { return nil, errPlain }
+func (plainGit) Reviews(context.Context, int) ([]Review, error) { return nil, errNoPullRequests }
 
-var errPlain = &Error{Class: ErrNotFound, Detail: "plain Git has no pull requests"}
+var errNoPullRequests = &Error{Class: ErrNotFound, Detail: "plain Git has no pull requests"}

@@ -6,66 +6,67 @@ import (
 	"slices"
 )
 
-// makes are all kinds of Git host, by rank.
-var makes []maker
+// providers are the registered kinds of Git host, sorted by rank.
+var providers []provider
 
-// register declares a kind of host, in the file that implements it. There is no list in which to forget one: without
-// this call the host has no [Kind] and its file does not compile, and with it the compiler checks every method.
-func register(kind Kind, m maker) Kind {
-	makes = append(makes, m)
-	slices.SortFunc(makes, func(a, b maker) int { return a.about().rank - b.about().rank })
+// register adds a provider and returns its kind. Each host's file calls it to declare its [Kind] variable, so a host cannot
+// be left unregistered, and the compiler checks that it implements every method.
+func register(kind Kind, p provider) Kind {
+	providers = append(providers, p)
+	slices.SortFunc(providers, func(a, b provider) int { return a.info().rank - b.info().rank })
 	return kind
 }
 
-// OwnersFiles are where the hosts keep the file of owners. The first that exists counts.
+// OwnersFiles returns the paths at which hosts keep a CODEOWNERS file. The first one that exists is used.
 func OwnersFiles() []string {
 	var all []string
-	for _, m := range makes {
-		all = append(all, "."+string(m.about().kind)+"/CODEOWNERS")
+	for _, p := range providers {
+		all = append(all, "."+string(p.info().kind)+"/CODEOWNERS")
 	}
 	return append(all, "CODEOWNERS", "docs/CODEOWNERS")
 }
 
-// A maker is what tells one make of host from the others. All of it is in one file, with the [forge] that it opens: what
-// is forgotten there does not compile.
-type maker interface {
-	about() about
-	// api is the root of the API of the host at an address, with a slash at the end.
-	api(web *url.URL) *url.URL
-	open(at address, cfg Config, as credential) (forge, error)
+// A provider implements one kind of Git host: its metadata, its webhook format, and the constructor of its [forge].
+type provider interface {
+	info() providerInfo
+	// apiURL returns the API root for a host's web URL, with a trailing slash.
+	apiURL(web *url.URL) *url.URL
+	// newForge returns the API client for a repository. cred is nil for a GitHub App.
+	newForge(addr address, cfg Config, cred credential) (forge, error)
 
-	// proof is what a webhook's delivery shows for itself; false if that cannot be enough. The secret is not empty.
-	proof(header http.Header, secret string) (Proof, bool)
-	// heard is what a delivery says.
-	heard(header http.Header, body []byte) (Heard, error)
+	// webhookProof extracts the signature or token from a delivery's headers. It returns false if they cannot authenticate
+	// the delivery. secret is not empty.
+	webhookProof(header http.Header, secret string) (Proof, bool)
+	// parseWebhook parses the payload of a delivery.
+	parseWebhook(header http.Header, body []byte) (Heard, error)
 }
 
-// about is what there is to know of a make before anything is asked.
-type about struct {
-	kind     Kind
-	rank     int      // its place in lists; a new host comes last
-	name     string   // for messages
-	proposal string   // what it calls a pull request
-	domains  []string // that are told by their name alone
-	nested   bool     // whether there are groups within groups
-	comment  int      // the longest in bytes; hosts count characters, so it is always short enough
-	login    string   // user name that Git wants beside a token; empty for any
+// providerInfo holds the static properties of a kind of host.
+type providerInfo struct {
+	kind            Kind
+	rank            int      // position in lists; a new host comes last
+	name            string   // for messages
+	pullRequestTerm string   // what it calls a pull request
+	domains         []string // public hosts that are detected by their name
+	hasSubgroups    bool     // whether a repository path may contain subgroups
+	maxCommentBytes int      // hosts count characters, so the same number of bytes always fits
+	gitUser         string   // user name for Git over HTTPS with a token; empty if any name works
 }
 
-// Kinds are all that a configuration may name.
+// Kinds returns the names of all kinds that a configuration may use.
 func Kinds() []string {
 	var all []string
-	for _, m := range makes {
-		all = append(all, string(m.about().kind))
+	for _, p := range providers {
+		all = append(all, string(p.info().kind))
 	}
 	return append(all, string(Git))
 }
 
-// maker is nil for plain Git, and for what is no host.
-func (k Kind) maker() maker {
-	for _, m := range makes {
-		if m.about().kind == k {
-			return m
+// provider returns the provider of the kind, or nil for plain Git and unknown kinds.
+func (k Kind) provider() provider {
+	for _, p := range providers {
+		if p.info().kind == k {
+			return p
 		}
 	}
 	return nil

@@ -10,40 +10,40 @@ import (
 	"time"
 )
 
-// StickyComment is the one comment of ours with its name.
+// StickyComment is a pull request comment that is updated in place rather than posted again.
 type StickyComment struct {
-	// Name is one word of letters, digits and dashes. It is not shown, and finds the comment again.
+	// Name identifies the comment, in a hidden marker. It consists of letters, digits and dashes.
 	Name string
-	// Body is markdown. What the host has no room for is cut off at a line, with a note that says so.
+	// Body is Markdown. If it exceeds the host's limit, it is truncated at a line, with a note that says so.
 	Body string
-	// Full is where to read what was cut off; may be empty.
+	// Full is the URL of the full text, linked if Body is truncated. It may be empty.
 	Full string
 }
 
-// keep searches for the comment each time, since others may have removed it. A comment counts as ours only if
-// we wrote it: any user can copy the marker. Should there be several, after two of us wrote at once, the
-// oldest stays.
-func (h hosted) keep(ctx context.Context, number int, r StickyComment) error {
-	body, err := r.text(h.maker.about().comment)
+// upsertComment creates or updates a sticky comment. It searches for the comment each time, because a user may have deleted
+// it. Only our own comments count, because any user can copy the marker. If concurrent writers have created several, the
+// oldest is kept and the others are deleted.
+func (h hostedRepo) upsertComment(ctx context.Context, number int, sticky StickyComment) error {
+	body, err := sticky.render(h.provider.info().maxCommentBytes)
 	if err != nil {
 		return err
 	}
-	all, err := h.mine(ctx, number)
+	all, err := h.listOwnComments(ctx, number)
 	if err != nil {
 		return err
 	}
-	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, r.marker()) })
+	ours := slices.DeleteFunc(all, func(c Comment) bool { return !strings.HasPrefix(c.Body, sticky.marker()) })
 	slices.SortFunc(ours, func(a, b Comment) int { return cmp.Compare(a.ID, b.ID) })
 	if len(ours) == 0 {
-		return h.write(ctx, number, body)
+		return h.createComment(ctx, number, body)
 	}
-	if !sameText(ours[0].Body, body) {
-		if err := h.edit(ctx, number, ours[0].ID, body); err != nil {
+	if !isSameText(ours[0].Body, body) {
+		if err := h.editComment(ctx, number, ours[0].ID, body); err != nil {
 			return err
 		}
 	}
-	for _, spare := range ours[1:] {
-		if err := h.remove(ctx, number, spare.ID); err != nil {
+	for _, duplicate := range ours[1:] {
+		if err := h.deleteComment(ctx, number, duplicate.ID); err != nil {
 			return err
 		}
 	}
@@ -52,9 +52,9 @@ func (h hosted) keep(ctx context.Context, number int, r StickyComment) error {
 
 var anyMarker = regexp.MustCompile(`^<!-- quorate:([A-Za-z0-9][A-Za-z0-9-]{0,63}) -->`)
 
-// StickyComments are ours by name, the oldest of each. Others may have copied their marker.
-func (h hosted) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
-	all, err := h.mine(ctx, number)
+// StickyComments returns our oldest comment for each name. Other users' comments are ignored even if they have the marker.
+func (h hostedRepo) StickyComments(ctx context.Context, number int) (map[string]Comment, error) {
+	all, err := h.listOwnComments(ctx, number)
 	ours := map[string]Comment{}
 	for _, c := range all {
 		name := anyMarker.FindStringSubmatch(c.Body)
@@ -65,12 +65,12 @@ func (h hosted) StickyComments(ctx context.Context, number int) (map[string]Comm
 			ours[name[1]] = c
 		}
 	}
-	return ours, h.failed(ctx, fmt.Sprintf("read our comments on %s %d", h.proposal(), number), err)
+	return ours, h.wrapError(ctx, fmt.Sprintf("read our comments on %s %d", h.pullRequestTerm(), number), err)
 }
 
-// mine are the comments that we wrote.
-func (h hosted) mine(ctx context.Context, number int) ([]Comment, error) {
-	me, err := h.me(ctx)
+// listOwnComments returns the comments on a pull request that this account wrote.
+func (h hostedRepo) listOwnComments(ctx context.Context, number int) ([]Comment, error) {
+	me, err := h.currentUser(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -81,71 +81,72 @@ func (h hosted) mine(ctx context.Context, number int) ([]Comment, error) {
 	return slices.DeleteFunc(all, func(c Comment) bool { return !strings.EqualFold(c.Author, me) }), err
 }
 
-// sameText leaves out what hosts do to the ends of lines and texts.
-func sameText(a, b string) bool {
-	plain := func(s string) string { return strings.TrimSpace(strings.ReplaceAll(s, "\r\n", "\n")) }
-	return plain(a) == plain(b)
+// isSameText compares two texts, ignoring line endings and surrounding whitespace, which hosts change.
+func isSameText(a, b string) bool {
+	normalize := func(s string) string { return strings.TrimSpace(strings.ReplaceAll(s, "\r\n", "\n")) }
+	return normalize(a) == normalize(b)
 }
 
 var commentName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9-]{0,63}$`)
 
-// marker is a comment within the comment: no host shows it.
-func (r StickyComment) marker() string { return "<!-- quorate:" + r.Name + " -->" }
+// marker returns the HTML comment that identifies the sticky comment. Hosts do not display it.
+func (s StickyComment) marker() string { return "<!-- quorate:" + s.Name + " -->" }
 
-func (r StickyComment) text(limit int) (string, error) {
-	if !commentName.MatchString(r.Name) {
-		return "", &Error{Class: ErrRejected, Detail: fmt.Sprintf("%q is no name for a comment", r.Name)}
+// render returns the marker and the body, truncated to limit bytes in total.
+func (s StickyComment) render(limit int) (string, error) {
+	if !commentName.MatchString(s.Name) {
+		return "", &Error{Class: ErrRejected, Detail: fmt.Sprintf("%q is no name for a comment", s.Name)}
 	}
-	head := r.marker() + "\n"
-	body := strings.ReplaceAll(strings.ToValidUTF8(r.Body, "\uFFFD"), "\x00", "")
-	return head + cut(body, limit-len(head), r.Full), nil
+	head := s.marker() + "\n"
+	body := strings.ReplaceAll(strings.ToValidUTF8(s.Body, "\uFFFD"), "\x00", "")
+	return head + truncateComment(body, limit-len(head), s.Full), nil
 }
 
-// cut fits a comment into what the host takes.
-func cut(body string, limit int, full string) string {
+// truncateComment truncates body to limit bytes, with a note that links to fullURL if that is set.
+func truncateComment(body string, limit int, fullURL string) string {
 	return Cut(body, limit, func(_, lines int) string {
 		note := fmt.Sprintf("**Cut here**: all %d lines are more than this host allows in a comment.", lines)
-		if full != "" {
-			note += " [The full text](" + full + ")"
+		if fullURL != "" {
+			note += " [The full text](" + fullURL + ")"
 		}
 		return note
 	})
 }
 
-// Cut keeps as many whole lines of markdown as there is room for, of a huge first one its beginning, closes what they
-// opened, and adds a note of how many of all lines are left.
-func Cut(body string, room int, note func(kept, lines int) string) string {
-	if len(body) <= room {
+// Cut truncates Markdown to limit bytes at a line boundary. A very long first line is shortened. It closes any open code
+// fence or <details> element, and appends note(kept, lines), where kept of all lines remain.
+func Cut(body string, limit int, note func(kept, lines int) string) string {
+	if len(body) <= limit {
 		return body
 	}
 	lines := strings.SplitAfter(body, "\n")
-	if longest := room / 2; len(lines[0]) > longest {
-		lines[0] = strings.ToValidUTF8(lines[0][:longest], "") + "…\n" // rather a part of it than nothing at all
+	if longest := limit / 2; len(lines[0]) > longest {
+		lines[0] = strings.ToValidUTF8(lines[0][:longest], "") + "…\n" // better than dropping everything
 	}
 	reserved := len("\n\n\n") + len(note(len(lines), len(lines)))
 	var kept, size int
-	var open, end nesting
+	var open, openAtCut openBlocks
 	for i, line := range lines {
 		size += len(line)
-		open.read(line)
-		if size+len(open.close())+reserved > room {
+		open.scanLine(line)
+		if size+len(open.closingText())+reserved > limit {
 			break
 		}
 		kept = i + 1
-		end = open
+		openAtCut = open
 	}
-	return strings.Join(lines[:kept], "") + end.close() + "\n\n" + note(kept, len(lines)) + "\n"
+	return strings.Join(lines[:kept], "") + openAtCut.closingText() + "\n\n" + note(kept, len(lines)) + "\n"
 }
 
-// nesting is what is open at the end of a line of markdown.
-type nesting struct {
-	fence   string // that a block of code was opened with, or empty
+// openBlocks tracks the code fence and the <details> elements that are open at the end of a line of Markdown.
+type openBlocks struct {
+	fence   string // the delimiter that opened the current code block, or empty
 	details int
 }
 
 var fence = regexp.MustCompile("^ {0,3}(```+|~~~+)")
 
-func (n *nesting) read(line string) {
+func (n *openBlocks) scanLine(line string) {
 	if m := fence.FindStringSubmatch(line); m != nil {
 		switch {
 		case n.fence == "":
@@ -160,7 +161,8 @@ func (n *nesting) read(line string) {
 	}
 }
 
-func (n nesting) close() string {
+// closingText returns the Markdown that closes all open blocks.
+func (n openBlocks) closingText() string {
 	text := ""
 	if n.fence != "" {
 		text = "\n" + n.fence

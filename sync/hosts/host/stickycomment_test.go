@@ -14,7 +14,7 @@ import (
 
 func TestACommentIsCutAtALineWithEverythingClosed(t *testing.T) {
 	body := "# Plan\n\n<details><summary>ha</summary>\n\n```diff\n- a\n+ b\n" + strings.Repeat("+ line\n", 100) + "```\n\n</details>\n"
-	got := cut(body, 300, "https://quorate.example.com/plan/7")
+	got := truncateComment(body, 300, "https://quorate.example.com/plan/7")
 	want := "# Plan\n\n<details><summary>ha</summary>\n\n```diff\n- a\n+ b\n" + strings.Repeat("+ line\n", 14) +
 		"\n```\n\n</details>\n\n**Cut here**: all 111 lines are more than this host allows in a comment. [The full text](https://quorate.example.com/plan/7)\n"
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -25,12 +25,12 @@ func TestACommentIsCutAtALineWithEverythingClosed(t *testing.T) {
 func TestWhateverIsCutFitsAndIsBalanced(t *testing.T) {
 	body := "<details>\n~~~~\n```\n</details>\n~~~~\n" + strings.Repeat("<details>\ntext …\n</details>\n`````go\n```\n`````\n", 300)
 	for limit := 200; limit <= len(body)+1; limit += 97 {
-		got := cut(body, limit, "")
-		var n nesting
+		got := truncateComment(body, limit, "")
+		var n openBlocks
 		for line := range strings.Lines(got) {
-			n.read(line)
+			n.scanLine(line)
 		}
-		if len(got) > limit || n != (nesting{}) || !utf8.ValidString(got) || (len(body) > limit) != strings.Contains(got, "Cut here") {
+		if len(got) > limit || n != (openBlocks{}) || !utf8.ValidString(got) || (len(body) > limit) != strings.Contains(got, "Cut here") {
 			t.Fatalf("limit %d: %d bytes, open %+v", limit, len(got), n)
 		}
 	}
@@ -38,7 +38,7 @@ func TestWhateverIsCutFitsAndIsBalanced(t *testing.T) {
 
 func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
 	for offset := range 4 {
-		got := cut(strings.Repeat("x", offset)+strings.Repeat("🏠", 1000), 500, "")
+		got := truncateComment(strings.Repeat("x", offset)+strings.Repeat("🏠", 1000), 500, "")
 		if !utf8.ValidString(got) || len(got) > 500 || strings.Count(got, "🏠") < 60 || !strings.Contains(got, "Cut here") {
 			t.Errorf("%d: %q", offset, got)
 		}
@@ -47,7 +47,7 @@ func TestOneHugeLineIsCutBetweenCharacters(t *testing.T) {
 
 func TestANameThatWouldBreakTheMarkerIsRefused(t *testing.T) {
 	for _, name := range []string{"", "a b", "-->", "a\n", strings.Repeat("a", 65)} {
-		if _, err := (StickyComment{Name: name}).text(1000); err == nil {
+		if _, err := (StickyComment{Name: name}).render(1000); err == nil {
 			t.Errorf("%q was taken", name)
 		}
 	}
@@ -60,23 +60,23 @@ type thread struct {
 	done []string
 }
 
-func (*thread) me(context.Context) (string, error) { return "Robot", nil }
+func (*thread) currentUser(context.Context) (string, error) { return "Robot", nil }
 
-func (th *thread) comments(context.Context, int, time.Time, int) ([]Comment, int, error) {
+func (th *thread) listComments(context.Context, int, time.Time, int) ([]Comment, int, error) {
 	return slices.Clone(th.all), 0, nil
 }
 
-func (th *thread) write(_ context.Context, _ int, body string) error {
+func (th *thread) createComment(_ context.Context, _ int, body string) error {
 	th.done = append(th.done, "write "+body)
 	return nil
 }
 
-func (th *thread) edit(_ context.Context, _ int, id int64, body string) error {
+func (th *thread) editComment(_ context.Context, _ int, id int64, body string) error {
 	th.done = append(th.done, fmt.Sprintf("edit %d %s", id, body))
 	return nil
 }
 
-func (th *thread) remove(_ context.Context, _ int, id int64) error {
+func (th *thread) deleteComment(_ context.Context, _ int, id int64) error {
 	th.done = append(th.done, fmt.Sprintf("remove %d", id))
 	return nil
 }
@@ -99,8 +99,8 @@ func TestOneCommentOfOursIsKept(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			th := &thread{all: c.have}
-			h := hosted{address{maker: gitHubMake{}}, th}
-			if err := h.keep(t.Context(), 7, StickyComment{Name: "plan", Body: "new"}); err != nil {
+			h := hostedRepo{address{provider: gitHubProvider{}}, th}
+			if err := h.upsertComment(t.Context(), 7, StickyComment{Name: "plan", Body: "new"}); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(c.want, th.done); diff != "" {

@@ -6,26 +6,26 @@ import (
 	"net/http"
 )
 
-// Heard is what the delivery of a webhook says: a ref moved, or something happened to a pull request. It says neither
-// if it is of no use here, such as a ping.
+// Heard is a parsed webhook event: a ref moved, or a pull request changed. Ref and Number are both zero for irrelevant
+// events, such as a ping.
 type Heard struct {
 	Repository string // its path on the host
-	Ref, After string // refs/heads/main, and its commit; all zeros for a ref that went
-	Number     int    // of the pull request that was opened, changed, closed, reviewed or written on
+	Ref, After string // such as refs/heads/main, and its new commit, which is all zeros if the ref was deleted
+	Number     int    // of the pull request that was opened, changed, closed, reviewed or commented on
 }
 
-// Heard reads a delivery whose sender was proved.
+// Heard parses the payload of a webhook delivery. The caller must have authenticated it.
 func (k Kind) Heard(header http.Header, body []byte) (Heard, error) {
-	if m := k.maker(); m != nil {
-		return m.heard(header, body)
+	if p := k.provider(); p != nil {
+		return p.parseWebhook(header, body)
 	}
 	return Heard{}, nil
 }
 
-// hearLikeGitHub reads events by the names that GitHub gave them, and Gitea's for reviews.
+// parseGitHubStyleEvent parses a payload in GitHub's format, which Gitea shares. It also accepts Gitea's review events. See
 // https://docs.github.com/en/webhooks/webhook-events-and-payloads
-func hearLikeGitHub(event string, body []byte) (Heard, error) {
-	var p struct {
+func parseGitHubStyleEvent(eventType string, body []byte) (Heard, error) {
+	var payload struct {
 		Ref        string `json:"ref"`
 		After      string `json:"after"`
 		Number     int    `json:"number"`
@@ -40,18 +40,18 @@ func hearLikeGitHub(event string, body []byte) (Heard, error) {
 			PullRequest *struct{} `json:"pull_request"`
 		} `json:"issue"`
 	}
-	err := json.Unmarshal(body, &p)
-	heard := Heard{Repository: p.Repository.FullName}
-	switch event {
+	err := json.Unmarshal(body, &payload)
+	event := Heard{Repository: payload.Repository.FullName}
+	switch eventType {
 	case "push":
-		heard.Ref = p.Ref
-		heard.After = p.After
+		event.Ref = payload.Ref
+		event.After = payload.After
 	case "pull_request", "pull_request_review", "pull_request_approved", "pull_request_rejected":
-		heard.Number = cmp.Or(p.Number, p.PullRequest.Number)
+		event.Number = cmp.Or(payload.Number, payload.PullRequest.Number)
 	case "issue_comment":
-		if p.Issue.PullRequest != nil {
-			heard.Number = p.Issue.Number
+		if payload.Issue.PullRequest != nil {
+			event.Number = payload.Issue.Number
 		}
 	}
-	return heard, err
+	return event, err
 }

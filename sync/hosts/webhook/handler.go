@@ -1,9 +1,8 @@
-// Package webhook answers: what does the Git host say has just happened, and is it really the host that says so?
+// Package webhook receives and authenticates webhook deliveries from a Git host.
 //
-// Start with [Handler]. It checks a delivery in this order: its method, type and size; who sent it (host.Proof);
-// whether it came before; and what it says. An event is only a hint to poll now: the service asks the
-// host or the repository again. So a lost delivery costs time, and a forged one nothing. What is special about each
-// host is in package host.
+// Start with [Handler]. It checks a delivery in this order: method, content type and size; signature (host.Proof); replay;
+// payload. An event is only a hint to poll now, and the service then asks the host or the repository itself. So a lost
+// delivery only causes a delay, and a forged one does no harm. Host-specific formats are in package host.
 package webhook
 
 import (
@@ -20,173 +19,179 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// maxBody bounds a delivery in bytes. GitHub sends up to 25 MB
-// (https://docs.github.com/en/webhooks/webhook-events-and-payloads#payload-cap), but only for pushes of
-// thousands of commits; what is refused is found by the next poll.
-const maxBody = 5 << 20
+// maxBodyBytes bounds a delivery. GitHub sends up to 25 MB
+// (https://docs.github.com/en/webhooks/webhook-events-and-payloads#payload-cap), but only for pushes of thousands of commits.
+// The next poll finds whatever a rejected delivery announced.
+const maxBodyBytes = 5 << 20
 
-// Config says whose deliveries are taken.
+// Config configures a [Handler] for one repository.
 type Config struct {
 	Kind host.Kind
 	// Repository is its path on the host: owner/name. Deliveries about others are refused.
 	Repository string
-	// Secret is asked for each delivery, so that it may be rotated. A GitLab signing token is one that
-	// starts with whsec_; other GitLab secrets are compared with what the delivery shows.
+	// Secret is called for each delivery, so that the secret can be rotated. For GitLab, a secret that starts with whsec_ is
+	// a signing token. Any other GitLab secret is compared with the X-Gitlab-Token header.
 	Secret func() (string, error)
-	// Deliver hears what happened, from several goroutines. It must not wait.
+	// Deliver receives each relevant event. It is called concurrently and must not block.
 	Deliver func(host.Heard)
 	Log     *slog.Logger
 }
 
-// Handler is the address that the host is told.
+// Handler is the HTTP endpoint for a repository's webhook.
 type Handler struct {
 	cfg  Config
 	seen map[[sha256.Size]byte]bool
 
 	mu sync.Mutex
-	// reading ends the latest readings of deliveries that have not proved themselves yet.
-	reading []*func()
+	// abortReads has the abort functions of the most recent unauthenticated body reads, oldest first.
+	abortReads []*func()
 }
 
-// New makes a handler.
+// New returns a Handler for cfg.
 func New(cfg Config) *Handler {
 	return &Handler{cfg: cfg, seen: map[[sha256.Size]byte]bool{}}
 }
 
-// refusal is an answer that is not a success.
-type refusal struct {
+// rejection is an HTTP error response.
+type rejection struct {
 	status int
 	reason string // for the administrators who check the host's list of deliveries
 }
 
-// ServeHTTP answers 202 to what is of use, and 204 to what is genuine but of none.
+// ServeHTTP responds with 202 to a relevant event, and with 204 to an authentic but irrelevant one.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch heard, refused := h.take(w, r); {
-	case refused != nil:
-		h.refuse(w, r, refused)
-	case useful(heard):
-		h.cfg.Deliver(heard)
+	event, rejected := h.receive(w, r)
+	switch {
+	case rejected != nil:
+		h.writeRejection(w, r, rejected)
+	case isRelevant(event):
+		h.cfg.Deliver(event)
 		w.WriteHeader(http.StatusAccepted)
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
 }
 
-func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, why *refusal) {
-	if why.status == http.StatusMethodNotAllowed {
+func (h *Handler) writeRejection(w http.ResponseWriter, r *http.Request, rejected *rejection) {
+	if rejected.status == http.StatusMethodNotAllowed {
 		w.Header().Set("Allow", http.MethodPost)
 	}
-	h.cfg.Log.Info("refused a webhook delivery", "reason", why.reason, "status", why.status, "from", r.RemoteAddr)
-	http.Error(w, why.reason, why.status)
+	h.cfg.Log.Info("refused a webhook delivery", "reason", rejected.reason, "status", rejected.status, "from", r.RemoteAddr)
+	http.Error(w, rejected.reason, rejected.status)
 }
 
-func useful(heard host.Heard) bool { return heard.Ref != "" || heard.Number > 0 }
+// isRelevant reports whether an event is about a ref or a pull request.
+func isRelevant(event host.Heard) bool { return event.Ref != "" || event.Number > 0 }
 
-// take returns what happened.
-func (h *Handler) take(w http.ResponseWriter, r *http.Request) (none host.Heard, refused *refusal) {
-	if refused := wellFormed(r); refused != nil {
-		return none, refused
+// receive validates and authenticates a delivery, and returns its event.
+func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Heard, rejected *rejection) {
+	if rejected := validateRequest(r); rejected != nil {
+		return none, rejected
 	}
 	secret, err := h.cfg.Secret()
 	if err != nil {
 		h.cfg.Log.Error("the webhook's secret cannot be read", "error", err)
-		return none, &refusal{http.StatusServiceUnavailable, "the secret cannot be read"}
+		return none, &rejection{http.StatusServiceUnavailable, "the secret cannot be read"}
 	}
-	proof, enough := h.cfg.Kind.Proof(r.Header, secret)
-	if !enough {
+	proof, ok := h.cfg.Kind.Proof(r.Header, secret)
+	if !ok {
 		return none, errUnsigned
 	}
-	body, refused := h.body(w, r, proof)
-	if refused != nil {
-		return none, refused
+	body, rejected := h.readBody(w, r, proof)
+	if rejected != nil {
+		return none, rejected
 	}
 	if !proof.Holds(body, secret, time.Now()) {
 		return none, errUnsigned
 	}
-	if !h.first(body) {
-		return none, &refusal{http.StatusConflict, "this delivery was taken before"}
+	if !h.markSeen(body) {
+		return none, &rejection{http.StatusConflict, "this delivery was taken before"}
 	}
-	return h.read(r.Header, body)
+	return h.parseEvent(r.Header, body)
 }
 
-// maxAtOnce bounds the deliveries that are read before they have proved themselves, and so the memory that strangers
-// can take.
-const maxAtOnce = 16
+// maxUnauthenticatedReads bounds how many bodies are read concurrently before their signatures can be checked. That bounds
+// the memory that an attacker can use.
+const maxUnauthenticatedReads = 16
 
-// begin lets a delivery be read until as many others have come. No delivery is turned away: the newcomer may be the host, which
-// sends a delivery within moments, and a stranger may be as slow as he likes.
-func (h *Handler) begin(end func()) (done func()) {
+// trackRead registers a body read, and calls abort if it is still running after maxUnauthenticatedReads newer ones have
+// started. The oldest read is aborted instead of rejecting the newest: the Git host sends a delivery quickly, whereas an
+// attacker can be arbitrarily slow. The caller calls done when the read has finished.
+func (h *Handler) trackRead(abort func()) (done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.reading = append(h.reading, &end); len(h.reading) > maxAtOnce {
-		(*h.reading[0])()
-		h.reading = h.reading[1:]
+	h.abortReads = append(h.abortReads, &abort)
+	if len(h.abortReads) > maxUnauthenticatedReads {
+		(*h.abortReads[0])()
+		h.abortReads = h.abortReads[1:]
 	}
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		end = func() {}
+		abort = func() {}
 	}
 }
 
-func (h *Handler) body(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, *refusal) {
-	if p.Signs() { // who showed the secret itself is no stranger
-		defer h.begin(func() {
-			// What cannot do so, such as a recorder of tests, has the body in memory.
+func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, *rejection) {
+	if p.Signs() { // otherwise the headers have already authenticated the sender
+		done := h.trackRead(func() {
+			// A writer without deadlines, such as a test recorder, already has the body in memory.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0))
-		})()
+		})
+		defer done()
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBodyBytes))
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
 		return nil, errTooLarge
 	}
 	if err != nil {
-		return nil, &refusal{http.StatusBadRequest, "the delivery ended early"}
+		return nil, &rejection{http.StatusBadRequest, "the delivery ended early"}
 	}
 	return body, nil
 }
 
-func (h *Handler) read(header http.Header, body []byte) (host.Heard, *refusal) {
-	heard, err := h.cfg.Kind.Heard(header, body)
+// parseEvent parses an authenticated delivery, and rejects events of other repositories.
+func (h *Handler) parseEvent(header http.Header, body []byte) (host.Heard, *rejection) {
+	event, err := h.cfg.Kind.Heard(header, body)
 	if err != nil {
-		return heard, &refusal{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
+		return event, &rejection{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
 	}
-	if useful(heard) && !strings.EqualFold(heard.Repository, h.cfg.Repository) {
-		return heard, &refusal{http.StatusUnprocessableEntity, "the delivery is about another repository"}
+	if isRelevant(event) && !strings.EqualFold(event.Repository, h.cfg.Repository) {
+		return event, &rejection{http.StatusUnprocessableEntity, "the delivery is about another repository"}
 	}
-	return heard, nil
+	return event, nil
 }
 
-func wellFormed(r *http.Request) *refusal {
+func validateRequest(r *http.Request) *rejection {
 	if r.Method != http.MethodPost {
-		return &refusal{http.StatusMethodNotAllowed, "deliveries are posted"}
+		return &rejection{http.StatusMethodNotAllowed, "deliveries are posted"}
 	}
 	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
-		return &refusal{http.StatusUnsupportedMediaType, "deliveries must have the content type application/json"}
+		return &rejection{http.StatusUnsupportedMediaType, "deliveries must have the content type application/json"}
 	}
-	if r.ContentLength > maxBody {
+	if r.ContentLength > maxBodyBytes {
 		return errTooLarge
 	}
 	return nil
 }
 
 var (
-	errTooLarge = &refusal{http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB"}
-	errUnsigned = &refusal{http.StatusUnauthorized, "the delivery does not prove that it knows the secret"}
+	errTooLarge = &rejection{http.StatusRequestEntityTooLarge, "the delivery is larger than 5 MiB"}
+	errUnsigned = &rejection{http.StatusUnauthorized, "the delivery does not prove that it knows the secret"}
 )
 
-// remembered bounds the memory of deliveries: some days of a busy repository.
-const remembered = 10_000
+// maxSeenDeliveries bounds the replay cache, which is cleared when full. It lasts some days in a busy repository.
+const maxSeenDeliveries = 10_000
 
-// first says whether it is new, and remembers it.
-func (h *Handler) first(body []byte) bool {
+// markSeen adds body to the replay cache and reports whether it was new.
+func (h *Handler) markSeen(body []byte) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	sum := sha256.Sum256(body)
 	if h.seen[sum] {
 		return false
 	}
-	if len(h.seen) >= remembered {
+	if len(h.seen) >= maxSeenDeliveries {
 		clear(h.seen)
 	}
 	h.seen[sum] = true

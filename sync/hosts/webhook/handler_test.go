@@ -231,9 +231,9 @@ func TestWhatComesInAnotherWayIsRefused(t *testing.T) {
 		get, form, liar := fresh(), fresh(), fresh()
 		get.Method = http.MethodGet
 		form.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		huge := `{"x":"` + strings.Repeat("x", maxBody) + `"}`
+		huge := `{"x":"` + strings.Repeat("x", maxBodyBytes) + `"}`
 		large, chunked := s.send(s.secret, "1", s.event, huge), s.send(s.secret, "1", s.event, huge)
-		liar.ContentLength = maxBody + 1
+		liar.ContentLength = maxBodyBytes + 1
 		chunked.ContentLength = -1
 		garbage := s.send(s.secret, "2", s.event, `{"ref":7}`)
 		other := s.send(s.secret, "3", s.event, strings.Replace(strings.Replace(s.push, "acme", "evil", 1), "Acme", "evil", 1))
@@ -293,15 +293,15 @@ func TestWhatHappenedIsUnderstood(t *testing.T) {
 
 func TestTheMemoryOfDeliveriesHasAnEnd(t *testing.T) {
 	h := newHook(host.GitHub, secret)
-	for i := range 3 * remembered {
-		if !h.first(fmt.Append(nil, i)) {
+	for i := range 3 * maxSeenDeliveries {
+		if !h.markSeen(fmt.Append(nil, i)) {
 			t.Fatalf("%d was known", i)
 		}
 	}
-	if len(h.seen) > remembered {
+	if len(h.seen) > maxSeenDeliveries {
 		t.Errorf("%d are remembered", len(h.seen))
 	}
-	if h.first(fmt.Append(nil, 3*remembered-1)) {
+	if h.markSeen(fmt.Append(nil, 3*maxSeenDeliveries-1)) {
 		t.Error("the latest was forgotten")
 	}
 }

@@ -31,7 +31,7 @@ func TestSlowStrangersDoNotKeepTheHostOut(t *testing.T) {
 	h := newHook(s.kind, s.secret)
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close) // after the connections, for which it waits
-	for range 3 * maxAtOnce {
+	for range 3 * maxUnauthenticatedReads {
 		slowly(t, server.Listener.Addr().String())
 	}
 	for i := range 3 {
@@ -50,8 +50,8 @@ func TestSlowStrangersDoNotKeepTheHostOut(t *testing.T) {
 			t.Errorf("delivery %d: %s", i, answer.Status)
 		}
 	}
-	if h.mu.Lock(); len(h.reading) > maxAtOnce {
-		t.Errorf("%d deliveries are read at once", len(h.reading))
+	if h.mu.Lock(); len(h.abortReads) > maxUnauthenticatedReads {
+		t.Errorf("%d deliveries are read at once", len(h.abortReads))
 	}
 	h.mu.Unlock()
 }

@@ -1,7 +1,7 @@
-// Package backups answers: does this cluster have a recent etcd backup that can be restored?
+// Package backups checks that a cluster has a recent etcd backup that can be restored.
 //
-// [Client.Load] lists the backups with the stored results of their verifications, and opens none. [Client.VerifyDue] verifies
-// the newest ones, and stores the results.
+// [Client.Load] lists the backups and their stored verification results, without downloading any backup. [Client.VerifyDue]
+// verifies the newest backups, and stores the results.
 package backups
 
 import (
@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	// MaxAge is the age at which a backup is stale: etcd-manager has then missed eight at its default interval.
+	// MaxAge is the age at which a backup is stale. At its default interval, etcd-manager has then missed eight backups.
 	MaxAge = 2 * time.Hour
-	// retryInterval is the time until a verification that could not run is tried again. Each try may download gigabytes.
+	// retryInterval is the delay before a verification that could not run is retried. Each attempt may download gigabytes.
 	retryInterval = 15 * time.Minute
 	// document has the verifications by etcd cluster, in the cluster's folder of Quorate's state.
 	document = "backups.json"
@@ -61,10 +61,11 @@ type Status struct {
 	Verifications []Verification
 }
 
-// Find returns the latest verification of a backup as it is now. A failed one does not hide an earlier result.
+// Find returns the latest verification of the backup's current version. A failed attempt does not hide an earlier result.
 func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
 	for _, v := range s.Verifications {
-		if v.Backup == b.Name && v.Version == b.Version && (!ok || v.Outcome != Failed) {
+		isSameBackup := v.Backup == b.Name && v.Version == b.Version
+		if isSameBackup && (!ok || v.Outcome != Failed) {
 			found = v
 			ok = true
 		}
@@ -72,7 +73,7 @@ func (s Status) Find(b etcdbackup.Backup) (found Verification, ok bool) {
 	return found, ok
 }
 
-// Latest is the last verification; zero if there is none. A failed one does not hide a corrupt backup.
+// Latest returns the last verification, or the zero value. A failed attempt does not hide an earlier Corrupt result.
 func (s Status) Latest() (latest Verification) {
 	for _, v := range s.Verifications {
 		if v.Outcome != Failed || latest.Outcome != Corrupt {
@@ -82,7 +83,7 @@ func (s Status) Latest() (latest Verification) {
 	return latest
 }
 
-// VerificationProblem is zero unless the latest verification failed or found a corrupt backup.
+// VerificationProblem returns a condition if the latest verification failed or found a corrupt backup, and otherwise zero.
 func (s Status) VerificationProblem() condition.Condition {
 	switch v := s.Latest(); v.Outcome {
 	case Corrupt:
@@ -94,8 +95,8 @@ func (s Status) VerificationProblem() condition.Condition {
 	}
 }
 
-// Problem is zero unless the backup is missing, corrupt or stale, or its verification failed. Nothing is stale in a
-// stopped cluster, whose data does not change.
+// Problem returns a condition if the backup is missing, corrupt or stale, or if its verification failed, and otherwise zero. The
+// backups of a stopped cluster are never stale, because its data does not change.
 func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	if len(s.Backups) == 0 {
 		return condition.Of(condition.BackupMissing, "etcd", s.Etcd, "store", s.Store)
@@ -108,7 +109,7 @@ func (s Status) Problem(now time.Time, stopped bool) condition.Condition {
 	return problem
 }
 
-// isDue reports whether the newest backup is to be verified now. The interval applies only while all is well.
+// isDue reports whether the newest backup should be verified now. interval applies only after a successful verification.
 func (s Status) isDue(now time.Time, interval time.Duration) bool {
 	if len(s.Backups) == 0 || len(s.Verifications) == 0 {
 		return len(s.Backups) > 0
@@ -131,7 +132,7 @@ type Client struct {
 	Now     func() time.Time
 }
 
-// Load returns a status for each etcd cluster, sorted by name. Verifications are read only if the cluster has them turned on.
+// Load returns the status of each etcd cluster, sorted by name. It reads verification results only if verification is enabled.
 func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Status, err error) {
 	var stored map[string][]Verification
 	if cluster.VerifyBackups > 0 {
@@ -153,7 +154,8 @@ func (c Client) Load(ctx context.Context, cluster desired.Settings) (all []Statu
 	return all, nil
 }
 
-// Verify restores a backup into a scratch directory, and stores nothing. It is false if the backup was pruned meanwhile.
+// Verify restores a backup into a scratch directory, and returns the result without storing it. The bool is false if the backup
+// no longer exists.
 func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Verification, bool) {
 	var data etcdbackup.Result
 	store, err := etcdbackup.Open(ctx, c.Buckets, url)
@@ -161,11 +163,12 @@ func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Ve
 		data, err = store.Verify(ctx, b.Name)
 	}
 	v := Verification{Backup: b.Name, Version: b.Version, Time: c.Now().UTC().Truncate(time.Second)}
-	if corrupt, is := errors.AsType[*etcdbackup.CorruptError](err); is {
+	if corrupt, ok := errors.AsType[*etcdbackup.CorruptError](err); ok {
 		v.Outcome = Corrupt
 		v.Reason = corrupt.Reason
 	} else if err != nil {
-		v.Outcome, v.Reason = Failed, printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
+		v.Outcome = Failed
+		v.Reason = printable.Shorten(printable.Line(awsapi.Explain(err)), 500)
 	} else {
 		v.Outcome = Verified
 		v.Data = &data
@@ -173,8 +176,8 @@ func (c Client) Verify(ctx context.Context, url string, b etcdbackup.Backup) (Ve
 	return v, !errors.Is(err, fs.ErrNotExist)
 }
 
-// VerifyDue verifies the newest backup of each etcd cluster whose turn it is, and stores the result. onResult is called for
-// each. It opens no backup unless the settings turn verification on.
+// VerifyDue verifies the newest backup of each etcd cluster that is due, stores the result, and calls onResult with it. It
+// downloads nothing unless the settings enable verification. It returns the updated status of all etcd clusters.
 func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResult func(etcd string, v Verification)) ([]Status, error) {
 	all, err := c.Load(ctx, cluster)
 	for i, s := range all {
@@ -189,7 +192,7 @@ func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResul
 			continue
 		}
 		all[i].Verifications = appendVerification(s.Verifications, v)
-		if err := c.save(ctx, s.Etcd, all[i].Verifications); err != nil {
+		if err := c.saveVerifications(ctx, s.Etcd, all[i].Verifications); err != nil {
 			return nil, err
 		}
 		onResult(s.Etcd, v)
@@ -197,17 +200,18 @@ func (c Client) VerifyDue(ctx context.Context, cluster desired.Settings, onResul
 	return all, err
 }
 
-func (c Client) save(ctx context.Context, etcd string, history []Verification) error {
+func (c Client) saveVerifications(ctx context.Context, etcd string, history []Verification) error {
 	return state.Update(ctx, c.State, document, func(stored *map[string][]Verification) error {
 		if *stored == nil {
 			*stored = map[string][]Verification{}
 		}
-		(*stored)[etcd] = history // only the leader writes it
+		(*stored)[etcd] = history // only the leader writes this document, so overwriting is safe
 		return nil
 	})
 }
 
-// appendVerification keeps only the last of the failures, so that they never push a result out of the history.
+// appendVerification adds v to the history, and limits its length. It drops earlier failed attempts, so that they never push a
+// real result out of the history.
 func appendVerification(history []Verification, v Verification) []Verification {
 	history = append(slices.DeleteFunc(slices.Clone(history), func(old Verification) bool { return old.Outcome == Failed }), v)
 	return history[max(0, len(history)-maxHistory):]

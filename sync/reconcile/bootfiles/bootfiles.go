@@ -1,11 +1,9 @@
-// Package bootfiles answers one question: what do the instances of this cluster boot from, and which files belong in
-// its state store?
+// Package bootfiles computes the files that a cluster's instances boot from, and the contents of its state store.
 //
-// [Furnisher.Complete] runs between observing and planning. It asks kops (desired/rendering) what it would make of the
-// manifests, for AWS and the store as they are now. It puts the answer on both sides of the plan: the user data of
-// launch templates, the files and secrets of the state store, and the policies of instances. What cannot be known yet
-// is pending, with the reason: the address of a load balancer that is still to be made, for example. The package
-// changes nothing.
+// [Furnisher.Complete] runs between observing and planning. It has kops render the manifests (see desired/rendering) for the
+// current state of AWS and the state store. It adds launch template user data, state store files and secrets, and instance
+// policies to the desired state, and the store's current contents to the observed state. A value that is not known yet, such as
+// the address of a load balancer that does not exist, is marked as pending with a reason. The package is read-only.
 package bootfiles
 
 import (
@@ -32,37 +30,38 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Renderer asks kops; [rendering.Renderer] does.
+// Renderer runs kops. [rendering.Renderer] implements it.
 type Renderer interface {
 	Render(ctx context.Context, kopsVersion string, r rendering.Request) (rendering.Result, error)
 	Keys(ctx context.Context, kopsVersion string, r rendering.Request) (map[string]string, error)
 }
 
-// Furnisher completes clusters.
+// Furnisher turns a cluster's manifests into its desired topology, using kops.
 type Furnisher struct {
 	Renderer Renderer
-	// Schema returns what asks kops about the fields of manifests. Without one they are not checked.
+	// Schema returns the function that fetches the manifest schema from kops. If it is nil, manifest fields are not checked.
 	Schema  func(ctx context.Context) desired.SchemaFunc
 	Stores  kopsstore.Opener
 	Account func(ctx context.Context) (Account, error)
-	// Observe reads AWS. Without it, a cluster that is not in the cache costs two runs of kops.
+	// Observe reads AWS. If it is nil, a cluster that is not in the render cache takes two runs of kops instead of one.
 	Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
-	// Environment are variables that kops takes into what it renders, as S3_ENDPOINT for stores that are not AWS's.
+	// Environment has the variables that affect kops's output, such as S3_ENDPOINT for a store outside AWS.
 	Environment map[string]string
-	// Registries tell the digests of images that are new to a cluster. Without them, these go by their tags.
+	// Registries resolve the digests of container images that are new to a cluster. If it is nil, their tags are used.
 	Registries rendering.Registries
 }
 
-// Account is an AWS account: its number, and its partition, as in aws or aws-cn.
+// Account is an AWS account ID with its partition, such as aws or aws-cn.
 type Account struct{ ID, Partition string }
 
-// Complete returns the cluster with what kops makes of it, and the state with what the store has.
+// Complete renders the cluster with kops for the observed AWS state. It returns the cluster with its full desired topology, and
+// the state with the state store's current files added. If kops rejects the manifests, the error is a [RefusalError].
 func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	if c.ConfigBase == "" {
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
-	f = f.of(c)
-	request, err := f.request(ctx, c, state)
+	f = f.withMounts(c)
+	request, err := f.buildRequest(ctx, c, state)
 	if err != nil {
 		return c, state, err
 	}
@@ -71,32 +70,38 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 		return c, state, err
 	}
 	var result rendering.Result
-	result, c.Warnings, err = f.render(ctx, kopsVersion(c, request.Request), request)
+	result, c.Warnings, err = f.renderWithPins(ctx, kopsVersion(c, request.Request), request)
 	c.Warnings = append(ignored, c.Warnings...)
 	if err != nil {
 		return c, state, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
 	if len(result.Problems) > 0 {
-		return c, state, refusalOf(c, result)
+		return c, state, newRefusal(c, result)
 	}
-	if slices.Contains(result.Unseen, authority) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
+	if slices.Contains(result.Unseen, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
 		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
 	}
 	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
-	if c, err = furnished(c, result, zone); err != nil {
+	if c, err = withRendering(c, result, zone); err != nil {
 		return c, state, err
 	}
-	c.StoredManifests, c.RenderedManifests = manifestsAmong(request.Store, nil), manifestsAmong(result.Files, request.Store)
+	c.StoredManifests = manifestsAmong(request.Store, nil)
+	c.RenderedManifests = manifestsAmong(result.Files, request.Store)
 	if request.Store[addonsFile] != "" && result.Files[addonsFile] == "" {
 		c.Warnings = append(c.Warnings, fmt.Sprintf("the manifests have no addon objects, but kops keeps installing those that were applied before. "+
 			"To remove them, run aws s3 rm %s/%s, let Quorate apply the next plan, and delete them with kubectl", c.ConfigBase, addonsFile))
 	}
 	c.SecretsDigest = request.secretsDigest(result.Secrets)
-	if err := f.notAgain(ctx, c, state); err != nil {
+	if err := f.refuseRecreation(ctx, c, state); err != nil {
 		return c, state, err
 	}
-	// A keyset that is there and whose certificates are unknown counts as not made: making it publishes them.
-	seen, err := replaced(c.Topology, append(request.unpublished, result.Unseen...))
+	return f.observeStore(ctx, c, state, request, result)
+}
+
+// observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
+func (f Furnisher) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
+	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates.
+	seen, err := replaceResources(c.Topology, append(r.unpublished, result.Unseen...))
 	if err == nil {
 		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
@@ -106,38 +111,40 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 	for folder, url := range c.Elsewhere() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
-	if c.Topology, err = revised(c.Topology, state); err == nil && c.API != "" {
+	c.Topology, err = withEtcdSetupHashes(c.Topology, state)
+	if err == nil && c.API != "" {
 		c.Topology, err = deferBalancerName(c.Topology, state)
 	}
 	if err != nil {
 		return c, state, err
 	}
-	c.Topology, state.Topology, err = bundled(c.Topology, state.Topology, karpenterFiles(result))
+	c.Topology, state.Topology, err = bundleKarpenterFiles(c.Topology, state.Topology, karpenterFiles(result))
 	return c, state, err
 }
 
-// of is the furnisher that finds a cluster's keys and secrets at their usual paths, wherever they are.
-func (f Furnisher) of(c desired.Cluster) Furnisher {
+// withMounts returns a copy that finds the cluster's keys and secrets at their default paths, even if the manifests store them
+// elsewhere.
+func (f Furnisher) withMounts(c desired.Cluster) Furnisher {
 	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, Elsewhere: c.Elsewhere()}
 	return f
 }
 
-// notAgain refuses to begin a cluster where one of its name has ended: etcd-manager knows from the store that there was
-// one, and would wait for its volumes for ever.
-func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual.State) error {
+// refuseRecreation refuses to create a cluster whose backup store belongs to an earlier cluster. etcd-manager would learn from
+// the store that the etcd cluster exists, and would wait for its volumes forever.
+func (f Furnisher) refuseRecreation(ctx context.Context, c desired.Cluster, state actual.State) error {
 	if c.Policy.Restoring || len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
 		return nil
 	}
 	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
-		backups, is := strings.CutSuffix(file.Path, kopsstore.ClusterSpec)
-		if !is {
+		backups, ok := strings.CutSuffix(file.Path, kopsstore.ClusterSpec)
+		if !ok {
 			continue
 		}
 		where := backups
-		anew := "write another backupStore" // kops leaves these alone
+		remedy := "write another backupStore" // kops delete cluster does not remove an external backup store
 		if !strings.Contains(backups, "://") {
 			where = c.ConfigBase
-			anew = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
+			remedy = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
 		created, err := actual.EtcdCreated(ctx, f.Stores, backups)
@@ -148,27 +155,28 @@ func (f Furnisher) notAgain(ctx context.Context, c desired.Cluster, state actual
 			return RefusalError{Problems: []desired.Problem{c.Problem("", "metadata.name", fmt.Sprintf(
 				"nothing of this cluster is in %s, and %s has the backups of its etcd: it was deleted, or the credentials are for another account; "+
 					"to rebuild it from a backup, set quorate.dev/restore; to create it empty, %s",
-				c.Region, where, anew))}}
+				c.Region, where, remedy))}}
 		}
 	}
 	return nil
 }
 
-// authority is what every instance of a cluster trusts. It is there before the first group is made.
-const authority = "pki/private/kubernetes-ca/keyset.yaml"
+// caKeysetPath is the keyset of the CA that every instance of a cluster trusts. It exists before the first group is created.
+const caKeysetPath = "pki/private/kubernetes-ca/keyset.yaml"
 
-// A RefusalError is what speaks against manifests, for their author to repair.
+// A RefusalError lists the problems that the author must fix in the manifests.
 type RefusalError struct{ Problems []desired.Problem }
 
 var unknownType = regexp.MustCompile(`instance type "[^"]*" is not known$`)
 
-func refusalOf(c desired.Cluster, made rendering.Result) (r RefusalError) {
-	for _, p := range made.Problems {
-		if blamesMachineType(p, made.Problems) {
+// newRefusal converts the problems that kops reported into a [RefusalError] with positions in the manifests.
+func newRefusal(c desired.Cluster, result rendering.Result) (r RefusalError) {
+	for _, p := range result.Problems {
+		if blamesMachineType(p, result.Problems) {
 			continue
 		}
-		// A commit status has 140 characters, and kops names an unknown type three times.
-		message := cmp.Or(unknownType.FindString(p.Message), "kops "+made.KopsVersion+" does not take it: "+p.Message)
+		// Shorten the message: a commit status has 140 characters, and kops names an unknown instance type three times.
+		message := cmp.Or(unknownType.FindString(p.Message), "kops "+result.KopsVersion+" does not take it: "+p.Message)
 		problem := c.Problem(p.Group, p.Path, message)
 		if remedy := c.Remedy(p.Group, problem.Path); remedy != "" {
 			problem.Message += "; " + remedy
@@ -178,7 +186,8 @@ func refusalOf(c desired.Cluster, made rendering.Result) (r RefusalError) {
 	return r
 }
 
-// blamesMachineType recognizes kops's complaint about a correct machineType when a type of the mixedInstancesPolicy is unknown.
+// blamesMachineType reports whether p is kops's misleading error about a valid machineType, which it adds when an instance type
+// in the mixedInstancesPolicy is unknown.
 func blamesMachineType(p rendering.Problem, all []rendering.Problem) bool {
 	return strings.Contains(p.Message, "type specified is invalid") && slices.ContainsFunc(all, func(other rendering.Problem) bool {
 		return other != p && other.Group == p.Group && strings.Contains(other.Message, "is not known")
@@ -193,15 +202,15 @@ func (r RefusalError) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// A request is what a rendering depends on.
+// A request is the input of a rendering, with related data from the state store.
 type request struct {
 	rendering.Request
-	unpublished []string            // the keysets whose present certificates it lacks
+	unpublished []string            // the keysets whose current certificates are not published
 	imageFiles  []topology.BootFile // see [actual.ImageFiles]
-	objects     []kopsstore.Object  // of the cluster's folder, from behind its backups on
+	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
 }
 
-// secretsDigest stands for the stored versions of the secrets that kops uses, and of those that an operator writes.
+// secretsDigest hashes the stored versions of the secrets that kops uses, and of those that an operator writes.
 func (r request) secretsDigest(used []string) string {
 	sum := sha256.New()
 	for _, o := range r.objects {
@@ -212,7 +221,8 @@ func (r request) secretsDigest(used []string) string {
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 
-func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
+// buildRequest collects everything that kops needs from the manifests, the observed state and the state store.
+func (f Furnisher) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
 	account, err := f.Account(ctx)
 	if err != nil {
 		return r, err
@@ -224,7 +234,7 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 		Images:        imagesOf(c, state),
 		InstanceTypes: state.Facts.InstanceTypes,
 		Network:       networkOf(c.Topology, state),
-		HostedZone:    zoneFound(c, state),
+		HostedZone:    hostedZoneOf(c, state),
 		Profiles:      rolesOf(state.Topology),
 		Store:         map[string]string{},
 	}
@@ -239,13 +249,13 @@ func (f Furnisher) request(ctx context.Context, c desired.Cluster, state actual.
 	return r, err
 }
 
-// kopsVersion is never older than the kops that last wrote the store, because kops does not downgrade. If Git did not ask
-// for that version, the planner refuses the result.
+// kopsVersion returns the kops version to render with: the newer of the one that Git asks for and the one that last wrote the
+// state store, because kops cannot downgrade. If Git did not ask for that version, the planner refuses the result.
 func kopsVersion(c desired.Cluster, r rendering.Request) string {
 	return rendering.Newer(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
 }
 
-// addStored adds what only the store knows; see [rendering.Request.Store].
+// addStored reads the state store's files that the rendering depends on into r; see [rendering.Request.Store].
 func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request) error {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
@@ -258,7 +268,8 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 	config := nodeupConfig(objects)
 	r.objects = objects
 	inputs := slices.DeleteFunc(slices.Clone(objects), func(o kopsstore.Object) bool {
-		return !slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key) && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
+		isInput := slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key)
+		return !isInput && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
 	})
 	texts, err := awsapi.Each(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) { return store.Read(ctx, o.Key) })
 	if err != nil {
@@ -274,24 +285,26 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 	return err
 }
 
-// nodeupConfig is that of the first control-plane group that still exists. A deleted group's stays in the store, with old certificates.
+// nodeupConfig returns the nodeup configuration of the first control-plane group that still exists. That of a deleted group stays
+// in the store with old certificates, and is used only if there is no other.
 func nodeupConfig(objects []kopsstore.Object) (config kopsstore.Object) {
 	for _, o := range slices.Backward(objects) {
-		group, is := strings.CutPrefix(path.Dir(o.Key), "igconfig/control-plane/")
-		if is && (config.Key == "" || slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
+		group, ok := strings.CutPrefix(path.Dir(o.Key), "igconfig/control-plane/")
+		if ok && (config.Key == "" || slices.ContainsFunc(objects, func(g kopsstore.Object) bool { return g.Key == "instancegroup/"+group })) {
 			config = o
 		}
 	}
 	return config
 }
 
-// digest of the secret by which API servers encrypt, where instances are told of it.
-var digest = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
+// encryptionConfigHash matches the hash of the API servers' encryption config in a nodeup configuration.
+var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 
-// addPublic adds the published parts of keysets and of the encryption secret, and names those that changed and must be
-// published. They take precedence over the nodeup configuration, which lags during a roll and goes back when one halts.
+// addPublic adds the published public parts of the keysets and of the encryption config to files. It returns the paths of those
+// that have changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a
+// rollout and is reverted when a rollout halts.
 func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
-	beside, published, err := f.listPublished(ctx, c)
+	parent, published, err := f.listPublished(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -304,18 +317,18 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 		}
 		if o.Key == topology.EncryptionConfig {
 			files[o.Key] = ""
-			if known := digest.FindStringSubmatch(files[config.Key]); known != nil {
+			if known := encryptionConfigHash.FindStringSubmatch(files[config.Key]); known != nil {
 				files[o.Key] = known[1]
 			}
 		}
 		switch {
 		case name == "":
 		case slices.ContainsFunc(published, func(p kopsstore.Object) bool { return p.Key == current }):
-			half, err := beside.Read(ctx, current)
+			public, err := parent.Read(ctx, current)
 			if err != nil {
 				return nil, err
 			}
-			files[o.Key] = string(half)
+			files[o.Key] = string(public)
 		case o.Changed.After(config.Changed), slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
 			unpublished = append(unpublished, o.Key)
 		}
@@ -323,15 +336,16 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 	return unpublished, nil
 }
 
-// listPublished lists the public parts of the cluster's keysets, in the store that its folder is in.
-func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (beside kopsstore.Store, published []kopsstore.Object, err error) {
-	if beside, err = f.Stores.Open(ctx, topology.Beside(c.ConfigBase)); err == nil {
-		published, err = beside.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
+// listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
+// the cluster's folder.
+func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (parent kopsstore.Store, published []kopsstore.Object, err error) {
+	if parent, err = f.Stores.Open(ctx, topology.Beside(c.ConfigBase)); err == nil {
+		published, err = parent.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
 	}
-	return beside, published, err
+	return parent, published, err
 }
 
-// Keys makes the keysets and secrets of a cluster, as resource.Keys wants it.
+// Keys returns the function that generates the cluster's keysets and secrets at the given paths, for resource.Keys.
 func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
 		request := c.Sketch(SomeAccount) // the keys do not depend on AWS
@@ -349,7 +363,8 @@ func zonesOf(t topology.Topology) []string {
 	return slices.Sorted(maps.Keys(zones))
 }
 
-// imagesOf describes the images by the manifest's names. A pinned name stands for its AMI, whatever it resolves to today.
+// imagesOf describes the AMIs, by the image names in the manifests. A pinned name maps to its pinned AMI, whatever the name
+// currently resolves to.
 func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
 	images := map[string]rendering.Image{}
 	describe := func(name string) (rendering.Image, bool) {
@@ -365,14 +380,15 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 	for _, pinned := range c.PinnedImages() {
 		if image, exists := describe(pinned.Image); exists {
 			images[pinned.Name] = image
-		} else if pinned.AMI != "" && images[pinned.Name].ID == "" { // it is deregistered, and the other groups must still be rendered
+		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {
+			// The AMI is deregistered. Use a placeholder, so that the other groups can still be rendered.
 			images[pinned.Name] = rendering.Image{ID: pinned.AMI, Architecture: c.Architecture(pinned.InstanceGroup), RootDevice: rendering.UsualDevice}
 		}
 	}
 	return images
 }
 
-// StoredImage reads spec.image of an instance group as the state store has it. found is false if the store has no such group.
+// StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
 func StoredImage(ctx context.Context, stores kopsstore.Opener, c desired.Cluster, instanceGroup string) (image string, found bool, err error) {
 	store, err := stores.Open(ctx, c.ConfigBase)
 	if err != nil {
@@ -393,7 +409,7 @@ func StoredImage(ctx context.Context, stores kopsstore.Opener, c desired.Cluster
 	return group.Spec.Image, err == nil, err
 }
 
-// rolesOf are the roles in given instance profiles.
+// rolesOf returns the IAM role of each shared instance profile, by profile name.
 func rolesOf(have topology.Topology) map[string]string {
 	roles := map[string]string{}
 	for _, p := range topology.Of[topology.InstanceProfile](have) {
@@ -404,7 +420,7 @@ func rolesOf(have topology.Topology) map[string]string {
 	return roles
 }
 
-// networkOf is the VPC that the manifest gives, with those of its subnets that it gives too.
+// networkOf returns the shared VPC and its shared subnets. It returns the zero value if the cluster owns its VPC.
 func networkOf(want topology.Topology, state actual.State) rendering.Network {
 	var network rendering.Network
 	for _, v := range topology.Of[topology.VPC](want) {
@@ -412,7 +428,8 @@ func networkOf(want topology.Topology, state actual.State) rendering.Network {
 			return network
 		}
 		have, _ := topology.Find[topology.VPC](state.Topology, v.Ref())
-		network.ID, network.CIDR = v.Name, have.CIDR.String()
+		network.ID = v.Name
+		network.CIDR = have.CIDR.String()
 	}
 	for _, s := range topology.Of[topology.Subnet](state.Topology) {
 		if s.Ownership == topology.Shared {
@@ -422,7 +439,8 @@ func networkOf(want topology.Topology, state actual.State) rendering.Network {
 	return network
 }
 
-func zoneFound(c desired.Cluster, state actual.State) rendering.HostedZone {
+// hostedZoneOf returns the cluster's hosted zone, or the zero value if the cluster has no DNS records or the zone was not found.
+func hostedZoneOf(c desired.Cluster, state actual.State) rendering.HostedZone {
 	records := topology.Of[topology.DNSRecord](c.Topology)
 	id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name))
 	if len(records) == 0 || !found {

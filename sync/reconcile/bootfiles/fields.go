@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsfields"
 )
 
-// checkFields returns warnings about the fields that the version of kops would ignore, or a [RefusalError].
+// checkFields checks the manifests against the schema of a kops version. It returns warnings about fields that kops would ignore,
+// or a [RefusalError].
 func (f Furnisher) checkFields(ctx context.Context, c desired.Cluster, version string) (warnings []string, err error) {
 	if f.Schema == nil || f.Schema(ctx) == nil {
 		return nil, nil
@@ -16,12 +17,12 @@ func (f Furnisher) checkFields(ctx context.Context, c desired.Cluster, version s
 	refusals, ignored, err := c.CheckFields(version, f.Schema(ctx))
 	switch {
 	case errors.Is(err, kopsfields.ErrNoKops):
-		return nil, nil // the renderer says so
+		return nil, nil // the renderer reports the missing kops
 	case len(refusals) > 0:
 		return nil, RefusalError{Problems: refusals}
 	}
 	for _, p := range ignored {
-		p.Severity = desired.Error // which adds no word: the plan says "warning" itself
+		p.Severity = desired.Error // this severity has no prefix; the plan adds "warning" itself
 		warnings = append(warnings, p.String())
 	}
 	return warnings, err

@@ -12,18 +12,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// furnished is the cluster with what kops makes: what is on AWS, what each group boots from, and the files and secrets of
-// the state store.
-func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.Cluster, error) {
-	if err := tooMuch(made.Groups); err != nil {
+// withRendering returns the cluster with the topology that kops rendered: the AWS resources, each group's boot files, and the
+// state store's files and secrets. zone is the ID of the hosted zone, or "".
+func withRendering(c desired.Cluster, result rendering.Result, zone string) (desired.Cluster, error) {
+	if err := checkUserDataSize(result.Groups); err != nil {
 		return c, err
 	}
-	c, err := c.Want(made.Topology)
+	c, err := c.Want(result.Topology)
 	if err != nil {
 		return c, err
 	}
 	groups := map[string]rendering.Group{}
-	for _, g := range made.Groups {
+	for _, g := range result.Groups {
 		groups[g.Template] = g
 	}
 	digests := map[topology.Ref]string{}
@@ -32,13 +32,13 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 		switch typed := r.(type) {
 		case topology.LaunchTemplate:
 			typed.UserData = groups[typed.Name].UserData
-			typed.UserDataPending = made.Pending
+			typed.UserDataPending = result.Pending
 			digests[typed.Ref()] = typed.Digest()
 			r = typed
 		case topology.AutoScalingGroup:
 			typed.Template = digests[typed.LaunchTemplate]
-			typed.BootFiles = filesOf(groups[typed.LaunchTemplate.Name])
-			typed.BootFilesPending = made.Pending
+			typed.BootFiles = bootFilesOf(groups[typed.LaunchTemplate.Name])
+			typed.BootFilesPending = result.Pending
 			typed.KubernetesVersion = topology.BootVersion(typed.BootFiles)
 			r = typed
 		case topology.IAMRole:
@@ -52,31 +52,32 @@ func furnished(c desired.Cluster, made rendering.Result, zone string) (desired.C
 		}
 		resources = append(resources, r)
 	}
-	resources = append(resources, storeFiles(made)...)
-	for _, path := range made.Secrets {
+	resources = append(resources, storeFiles(result)...)
+	for _, path := range result.Secrets {
 		resources = append(resources, topology.StoreSecret{Path: path, Ownership: topology.Owned})
 	}
 	c.Topology, err = topology.New(resources...)
 	return c, err
 }
 
-func storeFiles(made rendering.Result) (files []topology.Resource) {
-	keyed := map[string]string{}
-	for path, text := range made.Files {
+func storeFiles(result rendering.Result) (files []topology.Resource) {
+	ipsecAddons := map[string]string{}
+	for path, text := range result.Files {
 		if strings.HasPrefix(path, topology.CiliumFolder) && strings.Contains(text, topology.NoIPsecKeys) {
-			keyed[path], keyed[topology.Channel] = text, text
+			ipsecAddons[path] = text
+			ipsecAddons[topology.Channel] = text
 		}
 	}
-	for path, text := range made.Files {
-		files = append(files, topology.StoreFile{Path: path, Content: text, Public: made.Public[path], Pending: made.Pending, IPsecAddon: keyed[path], Ownership: topology.Owned})
+	for path, text := range result.Files {
+		files = append(files, topology.StoreFile{Path: path, Content: text, Public: result.Public[path], Pending: result.Pending, IPsecAddon: ipsecAddons[path], Ownership: topology.Owned})
 	}
 	return files
 }
 
-// maxUserData is EC2's limit in bytes, before it is encoded. kops does not check it.
+// maxUserData is EC2's limit for user data in bytes, before base64 encoding. kops does not check it.
 const maxUserData = 16384
 
-func tooMuch(groups map[string]rendering.Group) error {
+func checkUserDataSize(groups map[string]rendering.Group) error {
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		if n := len(groups[name].UserData); n > maxUserData {
 			return fmt.Errorf("the instances of group %s would boot from %d bytes of user data, and EC2 takes %d; shorten its spec.additionalUserData, or set spec.compressUserData", name, n, maxUserData)
@@ -85,7 +86,7 @@ func tooMuch(groups map[string]rendering.Group) error {
 	return nil
 }
 
-func filesOf(g rendering.Group) []topology.BootFile {
+func bootFilesOf(g rendering.Group) []topology.BootFile {
 	var files []topology.BootFile
 	for _, path := range slices.Sorted(maps.Keys(g.Files)) {
 		files = append(files, topology.BootFile{Path: path, Content: g.Files[path]})
@@ -96,8 +97,8 @@ func filesOf(g rendering.Group) []topology.BootFile {
 // addonsFile is where kops stores the Kubernetes objects among the manifests.
 const addonsFile = "clusteraddons/default"
 
-// manifestsAmong picks the Cluster, the InstanceGroups and the addon objects from the files of a state store. As with kops replace,
-// the addon objects of the earlier files stay if there are no new ones.
+// manifestsAmong returns the sorted texts of the Cluster, the InstanceGroups and the addon objects in a state store's files. If
+// files has no addon objects, those in earlier are kept, as with kops replace.
 func manifestsAmong(files, earlier map[string]string) []string {
 	texts := []string{files["config"], cmp.Or(files[addonsFile], earlier[addonsFile])}
 	for path, text := range files {

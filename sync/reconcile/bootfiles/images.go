@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// render runs kops, which pins each container image to the digest that its registry has today. Here an image stays as
-// the store has it, pinned or not, so that a moved tag starts no rollout. Only a new image costs a request. If that fails it
-// goes by its tag, as with kops, and a warning says so.
-func (f Furnisher) render(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
+// renderWithPins runs kops, but keeps each container image as the state store has it, with or without a digest. kops alone would
+// pin every image to its current digest, so a moved tag would start a rollout. Only a new image is resolved in its registry. If
+// that fails, its tag is used, as in kops, and a warning is returned.
+func (f Furnisher) renderWithPins(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
 	r.Registries = f.Registries
 	r.Digests = f.guessPins(r)
 	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || len(result.Pins) == 0 {
@@ -42,7 +42,8 @@ func (f Furnisher) render(ctx context.Context, version string, r request) (resul
 	return result, warnings, err
 }
 
-// guessPins takes every image in the store for one that is still used. It is nil if kops is not to look up digests at all.
+// guessPins returns the stored digests on the assumption that every image in the store is still used. It returns nil if kops
+// should not resolve digests at all.
 func (f Furnisher) guessPins(r request) map[string]string {
 	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
 	if !hasPins && f.Registries == nil {
@@ -51,17 +52,17 @@ func (f Furnisher) guessPins(r request) map[string]string {
 	return r.storedPins(nil)
 }
 
-// storedPins returns the digests of the images in the store, by [rendering.ImageName]; empty for one that goes by its tag.
+// storedPins returns the digests of the images in the store, by [rendering.ImageName]. An image that is used by tag maps to "".
 //
-// Files also repeat the manifests, and a hook of one group must not choose the image of another. So a digest counts only if it is
-// the only one in its file and no stored manifest has it. Given the rendered files, a stored file counts only for the images that it
-// still has.
+// Stored files also repeat parts of the manifests, and one group's hook must not choose the image of another group. A digest
+// therefore counts only if it is the image's only digest in its file, and no stored manifest has it. If rendered is not nil, a
+// stored file counts only for the images that its rendered version still has.
 func (r request) storedPins(rendered map[string]string) map[string]string {
 	stored := maps.Clone(r.Store)
 	maps.DeleteFunc(stored, func(path, _ string) bool { return strings.HasPrefix(path, "igconfig/") })
 	manifests := strings.Join(slices.Collect(maps.Values(stored)), "\n")
 	digests := map[string]string{}
-	for _, file := range r.imageFiles { // of two files the later counts
+	for _, file := range r.imageFiles { // later files take precedence
 		for image, pins := range imagesIn(file.Content) {
 			name := rendering.ImageName(image)
 			if name == "" || rendered != nil && !strings.Contains(rendered[file.Path], image) {
@@ -79,7 +80,8 @@ func (r request) storedPins(rendered map[string]string) map[string]string {
 	return digests
 }
 
-// imagesIn finds the words of the form NAME:TAG and NAME:TAG@DIGEST, and returns the distinct digests of each; "" stands for none.
+// imagesIn finds the words of the form NAME:TAG and NAME:TAG@DIGEST, and returns the distinct digests of each image. A word
+// without a digest adds "".
 func imagesIn(text string) map[string][]string {
 	images := map[string][]string{}
 	for word := range strings.FieldsFuncSeq(text, separatesWords) {

@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// karpenterFiles are the paths of what Karpenter makes nodes from, sorted: its addon, and the files of groups that have no
-// launch template.
-func karpenterFiles(made rendering.Result) (paths []string) {
-	for _, path := range slices.Sorted(maps.Keys(made.Files)) {
+// karpenterFiles returns the sorted paths of the files that Karpenter creates nodes from: its addon, and the boot files of the
+// groups without a launch template.
+func karpenterFiles(result rendering.Result) (paths []string) {
+	for _, path := range slices.Sorted(maps.Keys(result.Files)) {
 		if strings.HasPrefix(path, "addons/karpenter.sh/") || strings.HasPrefix(path, "igconfig/") {
 			paths = append(paths, path)
 		}
@@ -21,18 +21,20 @@ func karpenterFiles(made rendering.Result) (paths []string) {
 	return paths
 }
 
-// karpenterEntry is Karpenter's in the channel, whose list kops writes with sorted keys.
+// karpenterEntry matches Karpenter's entry in the addon channel. It relies on kops writing each entry's keys in sorted order.
 var karpenterEntry = regexp.MustCompile(`(?m)^  - .*\n    manifest: karpenter\.sh/.*\n(?:    .*\n)*`)
 
-// bundled makes one resource of Karpenter's files on both sides of a plan, so that one step writes them after the control
-// plane. The channel is still written first, for the other addons, but with the entry for Karpenter that it has: a control
-// plane that saw the new entry would apply the old addon, and never the new one.
-func bundled(want, have topology.Topology, paths []string) (topology.Topology, topology.Topology, error) {
+// bundleKarpenterFiles merges Karpenter's files into one resource, in both the desired and the observed topology, so that a
+// single step writes them after the control plane is updated.
+//
+// The addon channel is still written first for the other addons, but keeps its old Karpenter entry until that step. A control
+// plane that saw the new entry early would apply the old addon, and never the new one.
+func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topology.Topology, topology.Topology, error) {
 	if len(paths) == 0 || len(topology.ControlPlaneGroups(have)) == 0 { // a new cluster has no nodes to replace
 		return want, have, nil
 	}
-	wanted := bundle(want, paths)
-	found := bundle(have, paths)
+	wanted := bundleFiles(want, paths)
+	found := bundleFiles(have, paths)
 	channel := fileOf(want, topology.Channel)
 	old := fileOf(have, topology.Channel)
 	entry := karpenterEntry.FindString(channel.Content)
@@ -43,16 +45,16 @@ func bundled(want, have topology.Topology, paths []string) (topology.Topology, t
 		channel.Content = strings.Replace(channel.Content, entry, oldEntry, 1)
 		found.With = append(found.With, topology.BootFile{Path: channel.Path, Content: channel.Content})
 	}
-	want, err := replaced(want, paths, wanted, channel)
+	want, err := replaceResources(want, paths, wanted, channel)
 	if err != nil {
 		return want, have, err
 	}
-	have, err = replaced(have, paths, found)
+	have, err = replaceResources(have, paths, found)
 	return want, have, err
 }
 
-// bundle is the first of the files, with those of the others that are there.
-func bundle(t topology.Topology, paths []string) topology.StoreFile {
+// bundleFiles returns the file at the first path, with the other files that exist attached to it.
+func bundleFiles(t topology.Topology, paths []string) topology.StoreFile {
 	first := fileOf(t, paths[0])
 	first.Karpenter = true
 	for _, path := range paths[1:] {
@@ -63,21 +65,23 @@ func bundle(t topology.Topology, paths []string) topology.StoreFile {
 	return first
 }
 
-// fileOf has no path if the file is not there.
+// fileOf returns the state store file at a path, or the zero value if there is none.
 func fileOf(t topology.Topology, path string) topology.StoreFile {
 	f, _ := topology.Find[topology.StoreFile](t, topology.StoreFile{Path: path}.Ref())
 	return f
 }
 
-// replaced is the topology without the files and secrets at these paths, and with other versions of some resources that it has.
-func replaced(t topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
-	var left []topology.Resource
+// replaceResources returns a copy of the topology without the store files and secrets at paths. Each resource in versions
+// replaces the existing one with the same ref.
+func replaceResources(t topology.Topology, paths []string, versions ...topology.Resource) (topology.Topology, error) {
+	var resources []topology.Resource
 	for ref, r := range t.All() {
+		isStoreObject := ref.Kind == topology.KindStoreFile || ref.Kind == topology.KindStoreSecret
 		if i := slices.IndexFunc(versions, func(v topology.Resource) bool { return v.Ref() == ref }); i >= 0 {
-			left = append(left, versions[i])
-		} else if ref.Kind != topology.KindStoreFile && ref.Kind != topology.KindStoreSecret || !slices.Contains(paths, ref.Name) {
-			left = append(left, r)
+			resources = append(resources, versions[i])
+		} else if !isStoreObject || !slices.Contains(paths, ref.Name) {
+			resources = append(resources, r)
 		}
 	}
-	return topology.New(left...)
+	return topology.New(resources...)
 }

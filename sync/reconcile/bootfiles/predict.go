@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeFacts reads what the full request for a cluster will have, before kops has said which resources the cluster has.
-// That costs some fifty requests to AWS, and saves a run of kops.
+// observeFacts predicts the full rendering request before kops has listed the cluster's resources. It costs about fifty AWS
+// requests, and saves one run of kops.
 func (f Furnisher) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
 	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
 		return rendering.Request{}, errors.New("no full request follows")
@@ -21,7 +21,7 @@ func (f Furnisher) observeFacts(ctx context.Context, c desired.Cluster, sketch r
 		return rendering.Request{}, err
 	}
 	c.Topology = state.Topology
-	full, err := f.of(c).request(ctx, c, state)
+	full, err := f.withMounts(c).buildRequest(ctx, c, state)
 	if id, found := state.Bindings.ID(topology.HostedZoneRef(c.Name)); found {
 		full.HostedZone = sketch.HostedZone
 		full.HostedZone.ID = id
@@ -30,7 +30,7 @@ func (f Furnisher) observeFacts(ctx context.Context, c desired.Cluster, sketch r
 	return full.Request, err
 }
 
-// scopeOfFacts has what the manifests give by name or ID.
+// scopeOfFacts returns a scope with the resources that the manifests give by name or ID.
 func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Zone: c.HostedZone(), InstanceTypes: c.UnlistedTypes()}
 	scope.APIAddresses = scope.Zone.Name == ""

@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-// Prefetch reads what [Furnisher.Complete] will need of the state store into the context's snapshot (see
-// [kopsstore.WithSnapshot]), while AWS is still being observed. Complete reports the errors.
+// Prefetch reads the state store objects that [Furnisher.Complete] will need into the context's snapshot (see
+// [kopsstore.WithSnapshot]), while AWS is still being observed. It ignores errors, which Complete reports later.
 func (f Furnisher) Prefetch(ctx context.Context, c desired.Cluster) {
-	f = f.of(c)
+	f = f.withMounts(c)
 	home, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return

@@ -14,8 +14,8 @@ import (
 
 var etcdVersion = regexp.MustCompile(`"etcdVersion": *"[^"]*"`)
 
-// etcdSetup is what the group's etcd-manager reads when it starts, by path: its manifests, and the versions of etcd. It is
-// empty for a group without etcd.
+// etcdSetup returns the inputs that the group's etcd-manager reads at startup, by path: its manifests and the etcd versions. It
+// is empty for a group without etcd.
 func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]string {
 	setup := map[string]string{}
 	for _, f := range group.BootFiles {
@@ -31,7 +31,7 @@ func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]
 	return setup
 }
 
-// hasEtcdSetup reports that the state store has nothing else for the group than the wanted setup.
+// hasEtcdSetup reports whether all of the group's etcd setup in the state store matches want.
 func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want map[string]string) bool {
 	for path, text := range etcdSetup(have, group) {
 		if text != want[path] {
@@ -41,9 +41,10 @@ func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want 
 	return true
 }
 
-// revised gives the templates of the control plane their [topology.LaunchTemplate.EtcdSetup]. A version that kops made has
-// none, and gets none while it is in use and nothing differs: neither adopting a cluster nor a revert replaces an instance.
-func revised(want topology.Topology, state actual.State) (topology.Topology, error) {
+// withEtcdSetupHashes sets [topology.LaunchTemplate.EtcdSetup] on the control plane's launch templates. A template version that
+// kops created has no hash, and gets none while it is in use and the setup is unchanged. Adopting a cluster or reverting a commit
+// therefore replaces no instance.
+func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.Topology, error) {
 	var versions []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		setup := etcdSetup(want, group)
@@ -51,18 +52,19 @@ func revised(want topology.Topology, state actual.State) (topology.Topology, err
 			continue
 		}
 		template, _ := topology.Find[topology.LaunchTemplate](want, group.LaunchTemplate)
-		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // maps are printed in order
+		template.EtcdSetup = fmt.Sprintf("%.6x", sha256.Sum256(fmt.Append(nil, setup))) // fmt prints maps in key order
 
-		now, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
-		stays := now.Template == group.Template || slices.ContainsFunc(topology.Members(group.Ref(), state.Instances), func(m topology.Instance) bool {
-			return m.Template == group.Template
-		})
-		stays = stays && hasEtcdSetup(state.Topology, now, setup)
-		// The version of etcd is written before the group's turn. From then on only the newest template version tells of it.
-		if newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate); !stays || newest.Digest() == template.Digest() {
+		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		usesTemplate := func(m topology.Instance) bool { return m.Template == group.Template }
+		inUse := current.Template == group.Template || slices.ContainsFunc(topology.Members(group.Ref(), state.Instances), usesTemplate)
+		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
+		// A new etcd version is written to the store before the group rolls. After that, only the newest template version
+		// shows that a roll is pending.
+		newest, _ := topology.Find[topology.LaunchTemplate](state.Topology, group.LaunchTemplate)
+		if !unchanged || newest.Digest() == template.Digest() {
 			group.Template = template.Digest()
 			versions = append(versions, template, group)
 		}
 	}
-	return replaced(want, nil, versions...)
+	return replaceResources(want, nil, versions...)
 }

@@ -12,11 +12,11 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// SomeAccount stands for an account that is not known yet. It is the one of AWS's own examples.
+// SomeAccount is the placeholder for an account ID that is not known yet. It is the ID that AWS uses in its examples.
 const SomeAccount = "123456789012"
 
-// Sketch gives a cluster what kops puts on AWS for it, as far as its manifests tell. It reads which version of kops wrote the
-// state store, because another one may reject the manifests.
+// Sketch returns the cluster with the topology that kops renders from the manifests alone. It uses the kops version that wrote
+// the state store, because another version may reject the manifests.
 func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
 	request := c.Sketch(SomeAccount)
 	request.Environment = f.Environment
@@ -24,7 +24,7 @@ func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Clust
 	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
 	sketched, err := renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
-		// Another kops is good enough to know what to observe. Complete fails, and the planner then knows enough to name a remedy.
+		// The requested kops is good enough to decide what to observe. Complete fails later, when the planner can name a remedy.
 		if other, otherErr := renderSketch(ctx, f.Renderer, c, c.Policy.KopsVersion, request); otherErr == nil {
 			return other, nil
 		}
@@ -32,7 +32,8 @@ func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Clust
 	return sketched, err
 }
 
-// readKopsVersion is empty if the store cannot be read, which [Furnisher.Complete] reports.
+// readKopsVersion returns the state store's kops version file, keyed by its path. The version is empty if the store cannot be
+// read, which [Furnisher.Complete] reports later.
 func (f Furnisher) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
 	if f.Stores == nil {
 		return nil
@@ -45,55 +46,55 @@ func (f Furnisher) readKopsVersion(ctx context.Context, c desired.Cluster) map[s
 	return map[string]string{topology.KopsVersionFile: string(text)}
 }
 
-// Sketch is [Furnisher.Sketch] where there is neither AWS nor a state store.
+// Sketch is like [Furnisher.Sketch], but needs neither AWS nor a state store.
 func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) (desired.Cluster, error) {
 	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.Sketch(account))
 }
 
 func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version string, request rendering.Request) (desired.Cluster, error) {
-	made, err := r.Render(ctx, version, request)
+	result, err := r.Render(ctx, version, request)
 	if err != nil {
 		return c, fmt.Errorf("ask kops what it makes of %s: %w", c.Name, err)
 	}
-	if len(made.Problems) > 0 {
-		return c, sketchRefusal(c, made)
+	if len(result.Problems) > 0 {
+		return c, sketchRefusal(c, result)
 	}
-	sketched, err := furnished(c, made, "")
-	if err != nil { // it depends on nothing but the manifests
+	sketched, err := withRendering(c, result, "")
+	if err != nil { // the sketch depends only on the manifests, so they are the cause
 		return c, RefusalError{Problems: []desired.Problem{c.Problem("", "", err.Error())}}
 	}
 	return sketched, nil
 }
 
-// sketchRefusal names no value that the sketch made up.
-func sketchRefusal(c desired.Cluster, made rendering.Result) RefusalError {
-	refusal := refusalOf(c, made)
+// sketchRefusal is like newRefusal, but hides the placeholder values that the sketch was rendered with.
+func sketchRefusal(c desired.Cluster, result rendering.Result) RefusalError {
+	refusal := newRefusal(c, result)
 	for i, p := range refusal.Problems {
 		refusal.Problems[i].Message = c.HidePlaceholders(p.Message)
 	}
 	return refusal
 }
 
-// Judge lets [desired.BuildIn] tell at once what it finds itself and what kops has against the same manifests. Clusters without
-// an error are only asked about if all is set: others ask when they plan. failed is called if the context ends.
+// Judge returns a validator with which [desired.BuildIn] reports kops's errors together with its own. kops checks clusters
+// without other errors only if all is set; otherwise that happens during planning. failed is called if ctx is canceled.
 func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desired.Judge {
 	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 		if !refused && !all {
 			return c, nil
 		}
-		made, err := Sketch(ctx, r, c, SomeAccount)
-		refusal, is := errors.AsType[RefusalError](err)
+		sketched, err := Sketch(ctx, r, c, SomeAccount)
+		refusal, isRefusal := errors.AsType[RefusalError](err)
 		switch {
-		case refused: // what names no field follows from the error that is known
-			return made, slices.DeleteFunc(refusal.Problems, func(p desired.Problem) bool { return p.Path == "" })
-		case err == nil || is:
+		case refused: // a kops problem without a field path results from the error that was already found
+			return sketched, slices.DeleteFunc(refusal.Problems, func(p desired.Problem) bool { return p.Path == "" })
+		case err == nil || isRefusal:
 		case ctx.Err() != nil:
 			failed(err)
 		case errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported):
 			return c, []desired.Problem{c.KopsVersionProblem(errors.Unwrap(err).Error())}
-		default: // kops ended on these manifests, which says nothing of the other clusters
+		default: // kops crashed on these manifests, which does not affect the other clusters
 			return c, []desired.Problem{c.Problem("", "", err.Error())}
 		}
-		return made, refusal.Problems
+		return sketched, refusal.Problems
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// deferBalancerName keeps the API servers of a cluster that was made with kops update cluster --target terraform as they are.
+// deferBalancerName avoids rolling the API servers of a cluster that was created with kops update cluster --target terraform.
 // kops wrote their configuration before the load balancer existed, so their certificates lack its DNS name. Clients of a cluster
-// with DNS records do not use that name, so it alone replaces no instance: it comes with the group's next roll.
+// with DNS records do not use that name, so it is only added with the group's next rolling update.
 func deferBalancerName(want topology.Topology, state actual.State) (topology.Topology, error) {
 	setting := "ApiserverAdditionalIPs:\n- " + state.Facts.API.DNSName + "\n"
 	var kept []topology.Resource
@@ -27,8 +27,8 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 		without := topology.BootFile{Path: with.Path, Content: strings.Replace(with.Content, setting, "", 1)}
 		template.UserData = strings.Replace(template.UserData, with.Hash(), without.Hash(), 1)
 		template.EtcdSetup = ""
-		now, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
-		if now.Template == template.Digest() && slices.Contains(now.BootFiles, without) && hasEtcdSetup(state.Topology, now, etcdSetup(want, group)) {
+		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
+		if current.Template == template.Digest() && slices.Contains(current.BootFiles, without) && hasEtcdSetup(state.Topology, current, etcdSetup(want, group)) {
 			group.Template = template.Digest()
 			group.BootFiles = slices.Replace(slices.Clone(group.BootFiles), i, i+1, without)
 			kept = append(kept, template, group)
@@ -37,5 +37,5 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 	if len(kept) == 0 {
 		return want, nil
 	}
-	return replaced(want, nil, kept...)
+	return replaceResources(want, nil, kept...)
 }

@@ -35,7 +35,7 @@ func TestTheLoadBalancersNameAloneRollsNoAPIServer(t *testing.T) {
 		"another setting":       {controlPlane(with+"MaxPods: 5\n", "t3.medium", "v1"), true},
 		"another etcd-manager":  {controlPlane(with, "t3.medium", "v2"), true},
 	} {
-		want, err := revised(c.want, state)
+		want, err := withEtcdSetupHashes(c.want, state)
 		if err == nil {
 			want, err = deferBalancerName(want, state)
 		}

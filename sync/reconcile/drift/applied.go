@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Key identifies what a cluster is asked to be, in 16 hexadecimal digits: its manifests, and the keys and secrets in its
-// state store, which kops changes without a commit. So do the images that it follows.
+// Key returns a hash of a cluster's desired state, as 16 hexadecimal digits. It covers the manifests, and two inputs that change
+// without a commit: the keys and secrets in the state store, and the images under quorate.dev/follow-image.
 func Key(c desired.Cluster) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.SpecDigest+" "+c.SecretsDigest+c.FollowedImages)))
 }
@@ -28,7 +28,7 @@ type Applied struct {
 	Done bool   `json:"done,omitempty"`
 	// Pending are the parts that commits and confirmations have asked for, and that AWS may not have yet.
 	Pending Parts `json:"pending,omitempty"`
-	// Pruning has the annotations that decide which unwanted resources are deleted.
+	// Pruning encodes the annotations that decide which unwanted resources are deleted.
 	Pruning string `json:"pruning,omitempty"`
 	// ByOperator is set if quorate apply wrote the record.
 	ByOperator bool `json:"byOperator,omitempty"`
@@ -47,7 +47,8 @@ func pinnedAMIs(c desired.Cluster) map[topology.Ref]string {
 	return amis
 }
 
-// withCurrentImageNames writes the images of the applied topology as [Input.ImageName] does now.
+// withCurrentImageNames rewrites the images of the applied topology to the names that imageName now gives their AMIs, so that it
+// can be compared with the current topology.
 func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func(topology.Ref, string) string) topology.Topology {
 	digests := map[string]string{}
 	var resources []topology.Resource
@@ -73,9 +74,9 @@ func (a Applied) withCurrentImageNames(applied topology.Topology, imageName func
 	return renamed
 }
 
-// withTopology replaces the topology, unless it is the same.
+// withTopology returns the record with t as its compressed topology. It skips the compression if the hash is unchanged.
 func (a Applied) withTopology(t topology.Topology) (Applied, error) {
-	data, hash, err := encode(t)
+	data, hash, err := encodeTopology(t)
 	if err != nil || hash == a.Hash {
 		return a, err
 	}
@@ -90,9 +91,10 @@ func (a Applied) withTopology(t topology.Topology) (Applied, error) {
 	return a, err
 }
 
-// loadTopology returns false if there is none, or if it is damaged. current saves the decoding if it is the same.
+// loadTopology returns the recorded topology, or false if it is missing or damaged. If current has the recorded hash, it is
+// returned without decoding anything.
 func (a Applied) loadTopology(current topology.Topology) (t topology.Topology, found bool) {
-	if _, hash, err := encode(current); err == nil && hash == a.Hash {
+	if _, hash, err := encodeTopology(current); err == nil && hash == a.Hash {
 		return current, true
 	}
 	reader, err := gzip.NewReader(bytes.NewReader(a.Topology))
@@ -103,14 +105,14 @@ func (a Applied) loadTopology(current topology.Topology) (t topology.Topology, f
 	return t, err == nil
 }
 
-func encode(t topology.Topology) (data []byte, hash string, err error) {
+func encodeTopology(t topology.Topology) (data []byte, hash string, err error) {
 	data, err = t.MarshalJSON()
 	return data, fmt.Sprintf("%x", sha256.Sum256(data)), err
 }
 
 func pruningOf(c desired.Cluster) string { return fmt.Sprint(c.Policy.Prune, c.Policy.RemoveUnmanaged) }
 
-// Parts are parts of resources, as [diff.Change.PartOf] names them. Each list is sorted.
+// Parts is a set of resource parts, as named by [diff.Change.PartOf]. Each resource's list is sorted.
 type Parts map[topology.Ref][]string
 
 // wholeResource stands for all parts of a resource, and for whether it exists.
@@ -153,15 +155,16 @@ func changedParts(before, after topology.Topology) Parts {
 	return changed
 }
 
-// withoutApplied drops the parts that AWS has as wanted, so that a later change by hand is drift, even while a rollout is halted.
-// A group's template stays until the manifests are fully applied, because a rollback can take it back.
+// withoutApplied drops the parts that AWS already has as desired. A later manual change to them then counts as drift, even while
+// a rollout is halted. A group's launch template stays pending until the manifests are fully applied, because a rollback can
+// revert it.
 func (p Parts) withoutApplied(want, have topology.Topology) Parts {
-	left := Parts{}
+	pending := Parts{}
 	for ref, parts := range p {
 		wanted, isWanted := want.Get(ref)
 		found, exists := have.Get(ref)
 		if isWanted != exists {
-			left.add(ref, parts...)
+			pending.add(ref, parts...)
 		}
 		if !isWanted || !exists {
 			continue
@@ -170,12 +173,13 @@ func (p Parts) withoutApplied(want, have topology.Topology) Parts {
 		if ref.Kind == topology.KindAutoScalingGroup {
 			differing = append(differing, diff.TemplatePart)
 		}
-		left.add(ref, slices.DeleteFunc(differing, func(part string) bool { return !p.has(ref, part) })...)
+		pending.add(ref, slices.DeleteFunc(differing, func(part string) bool { return !p.has(ref, part) })...)
 	}
-	return left
+	return pending
 }
 
-// sideEffects are the parts that Quorate changes for a while to carry out a plan. Undoing that is no correction of drift.
+// sideEffects returns the parts that Quorate changes temporarily while it applies a plan. Changing them back does not count as
+// correcting drift.
 func sideEffects(plan diff.Plan) Parts {
 	parts := Parts{}
 	for _, c := range plan.Changes {

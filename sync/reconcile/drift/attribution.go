@@ -13,95 +13,97 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Event is a call to AWS that may have made something drift.
+// An Event is an AWS API call, from CloudTrail, that may have caused drift.
 type Event struct {
 	Call string    `json:"call"`
 	By   string    `json:"by"`
 	At   time.Time `json:"at"`
 }
 
-// Events are the calls by others that changed the resource with an id since a moment, the newest first.
+// Events returns the calls by other actors that changed the resource with the given ID since a time, newest first.
 type Events func(ctx context.Context, id string, since time.Time) ([]Event, error)
 
 const (
-	// maxLookups bounds the requests of one check: CloudTrail answers two a second for the whole account.
+	// maxLookups limits the CloudTrail requests per check. CloudTrail allows two per second for the whole account.
 	maxLookups = 8
-	// maxAttempts is how often it is asked who made a finding, with lookupInterval between: calls show up in
-	// CloudTrail some minutes late (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
+	// maxAttempts is how often the cause of a finding is searched for, lookupInterval apart. Calls appear in CloudTrail several
+	// minutes late (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
 	maxAttempts    = 4
 	lookupInterval = 5 * time.Minute
-	// lookupTimeout bounds the time of one check for all of them.
+	// lookupTimeout limits the total time of all lookups in one check.
 	lookupTimeout = 20 * time.Second
-	// lookback is how long before a finding was first seen it may have been made: checks may be rare, and the
-	// service may have been away.
+	// lookback is how far the search reaches back from when a finding was first seen. Checks may be infrequent, and the service
+	// may have been down.
 	lookback = 48 * time.Hour
 )
 
-// A Trace is the search for who made a finding. It outlives the finding, which may be corrected before
-// CloudTrail tells.
+// A Trace is the state of the CloudTrail search for a finding's cause. It outlives the finding, which may be corrected before
+// CloudTrail has the event.
 type Trace struct {
-	// Sort is what sort of finding it is, which tells the calls that can have made it.
-	Sort sort `json:"category"`
+	// Sort is the category of the finding. It determines which calls can have caused it.
+	Sort category `json:"category"`
 	// Since is when the finding was first seen.
 	Since time.Time `json:"since"`
-	// IDs are what AWS calls the resource and, where that is gone or has no history, what it belongs to.
+	// IDs are the AWS identifiers to search for: the resource's own and, if it is gone or has no events of its own, its parents'.
 	IDs     []string  `json:"ids"`
 	Lookups int       `json:"lookups,omitempty"`
 	Last    time.Time `json:"last,omitzero"`
 	Event   *Event    `json:"event,omitempty"`
 }
 
-// A sort of findings.
-type sort string
+// A category classifies findings by the kind of API call that can cause them.
+type category string
 
 const (
-	ofTag   sort = "tag"
-	ofField sort = "field"
-	ofLoss  sort = "loss"  // the whole resource is gone
-	ofGuest sort = "guest" // the whole resource is too many
+	tagChanged       category = "tag"
+	fieldChanged     category = "field"
+	resourceMissing  category = "loss"  // the resource is missing
+	resourceUnwanted category = "guest" // the resource exists, but is not desired
 )
 
-func sortOf(f Finding) sort {
+func categoryOf(f Finding) category {
 	switch {
 	case strings.HasPrefix(f.Path, "tags["):
-		return ofTag
+		return tagChanged
 	case f.Path != "":
-		return ofField
+		return fieldChanged
 	case f.Have == missing:
-		return ofLoss
+		return resourceMissing
 	}
-	return ofGuest
+	return resourceUnwanted
 }
 
-// ending and beginning are how AWS's calls are called that take something away and that make something.
+// deletePrefixes and createPrefixes are the name prefixes of the AWS calls that delete and create resources.
 var (
-	ending    = []string{"Delete", "Revoke", "Remove", "Release", "Terminate"}
-	beginning = []string{"Create", "Authorize", "Put", "Import", "Allocate", "Run"}
+	deletePrefixes = []string{"Delete", "Revoke", "Remove", "Release", "Terminate"}
+	createPrefixes = []string{"Create", "Authorize", "Put", "Import", "Allocate", "Run"}
 )
 
-// makes reports whether a call can make such a finding.
-func (s sort) makes(call string) bool {
-	begins := func(word string) bool { return strings.HasPrefix(call, word) }
-	switch about := strings.Contains(call, "Tag"); s {
-	case ofTag:
-		return about
-	case ofLoss:
-		return !about && slices.ContainsFunc(ending, begins)
-	case ofGuest:
-		return !about && slices.ContainsFunc(beginning, begins)
+// canBeCausedBy reports whether the named API call can cause a finding of this category.
+func (c category) canBeCausedBy(call string) bool {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(call, prefix) }
+	isTagCall := strings.Contains(call, "Tag")
+	switch c {
+	case tagChanged:
+		return isTagCall
+	case resourceMissing:
+		return !isTagCall && slices.ContainsFunc(deletePrefixes, hasPrefix)
+	case resourceUnwanted:
+		return !isTagCall && slices.ContainsFunc(createPrefixes, hasPrefix)
 	default:
-		return !about && !slices.Contains(passing, call)
+		return !isTagCall && !slices.Contains(routineCalls, call)
 	}
 }
 
-func (t Trace) open() bool { return t.Event == nil && t.Lookups < maxAttempts && len(t.IDs) > 0 }
+// isOpen reports whether the cause is still unknown, and more lookups may be made.
+func (t Trace) isOpen() bool { return t.Event == nil && t.Lookups < maxAttempts && len(t.IDs) > 0 }
 
-func (t Trace) due(now time.Time) bool { return t.open() && now.Sub(t.Last) >= lookupInterval }
+func (t Trace) isDue(now time.Time) bool { return t.isOpen() && now.Sub(t.Last) >= lookupInterval }
 
-// attribute sets who caused each finding, as far as CloudTrail knows, and returns the history with the searches. It
-// searches only while there is a finding of unknown cause, or was one a moment ago. A failure is logged once.
-func (t *Tracker) attribute(ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time) History {
-	history.Traces = history.traced(findings, plan, ids)
+// attributeFindings sets each finding's Event from CloudTrail, and returns the history with the updated traces. It queries
+// CloudTrail only for current or recent findings with an unknown cause. A repeated failure is logged only once.
+func (t *Tracker) attributeFindings(ctx context.Context, cluster string, history History, plan diff.Plan, ids topology.Bindings, findings []Finding, now time.Time) History {
+	history.Traces = history.updatedTraces(findings, plan, ids)
 	events, err := t.fetchEvents(ctx, history.Traces, now)
 	if err != nil && history.LookupError == "" {
 		t.Log.Info("cannot attribute drift", "cluster", cluster, "error", err)
@@ -111,13 +113,19 @@ func (t *Tracker) attribute(ctx context.Context, cluster string, history History
 	} else if len(events) > 0 {
 		history.LookupError = ""
 	}
+	wasQueried := func(id string) bool {
+		_, ok := events[id]
+		return ok
+	}
 	for finding, trace := range history.Traces {
-		if !trace.due(now) || !slices.ContainsFunc(trace.IDs, func(id string) bool { _, asked := events[id]; return asked }) && err == nil {
+		wasAttempted := err != nil || slices.ContainsFunc(trace.IDs, wasQueried)
+		if !trace.isDue(now) || !wasAttempted {
 			continue
 		}
-		trace.Lookups = trace.Lookups + 1
+		trace.Lookups++
 		trace.Last = now
-		if trace.Event = trace.pick(events); trace.Event != nil {
+		trace.Event = trace.findCause(events)
+		if trace.Event != nil {
 			t.Log.Warn("drift was made", "cluster", cluster, "what", finding, "by", trace.Event.By, "with", trace.Event.Call, "at", trace.Event.At.UTC().Format(time.RFC3339))
 		}
 		history.Traces[finding] = trace
@@ -128,8 +136,8 @@ func (t *Tracker) attribute(ctx context.Context, cluster string, history History
 	return history
 }
 
-// fetchEvents reads the events behind all traces that are due, one after another. It ends at the first error, for
-// the next request would meet the same.
+// fetchEvents reads the events for all traces that are due, by resource ID. It stops at the first error, because later requests
+// would probably fail too.
 func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now time.Time) (map[string][]Event, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -137,7 +145,7 @@ func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now 
 	for _, finding := range slices.Sorted(maps.Keys(traces)) {
 		trace := traces[finding]
 		for _, id := range trace.IDs {
-			if _, asked := events[id]; asked || !trace.due(now) || len(events) >= maxLookups {
+			if _, fetched := events[id]; fetched || !trace.isDue(now) || len(events) >= maxLookups {
 				continue
 			}
 			found, err := t.Events(ctx, id, trace.Since.Add(-lookback))
@@ -150,42 +158,42 @@ func (t *Tracker) fetchEvents(ctx context.Context, traces map[string]Trace, now 
 	return events, nil
 }
 
-// traced are the traces with those of new findings, and without those that lead nowhere any more.
-func (m History) traced(findings []Finding, plan diff.Plan, ids topology.Bindings) map[string]Trace {
+// updatedTraces returns a trace for each current finding, plus the older traces that are still open.
+func (h History) updatedTraces(findings []Finding, plan diff.Plan, ids topology.Bindings) map[string]Trace {
 	traces := map[string]Trace{}
-	for key, t := range m.Traces {
-		if t.open() {
+	for key, t := range h.Traces {
+		if t.isOpen() {
 			traces[key] = t
 		}
 	}
 	for _, f := range findings {
-		t, known := m.Traces[f.key()]
+		t, known := h.Traces[f.key()]
 		if !known || !t.Since.Equal(f.Since) {
-			t = Trace{Sort: sortOf(f), Since: f.Since, IDs: names(f.Ref, plan, ids)}
+			t = Trace{Sort: categoryOf(f), Since: f.Since, IDs: lookupIDs(f.Ref, plan, ids)}
 		}
 		traces[f.key()] = t
 	}
 	return traces
 }
 
-// namesItself are the kinds that calls name by the name that they have here, also when they are gone.
-var namesItself = map[topology.Kind]bool{
+// kindsIdentifiedByName are the kinds that API calls identify by the name in their ref. That name is known even after a deletion.
+var kindsIdentifiedByName = map[topology.Kind]bool{
 	topology.KindAutoScalingGroup: true, topology.KindIAMRole: true, topology.KindInstanceProfile: true, topology.KindEventRule: true,
 }
 
-// names are what calls that change a resource name: itself, or what it is a setting of; and for one that is
-// gone, of which no id is known, what it belonged to.
-func names(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
+// lookupIDs returns the identifiers under which CloudTrail lists changes to a resource: its own if that is known, and its
+// parents' if it is gone or is changed through a parent. It returns at most two.
+func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 	var all []string
 	id, bound := ids.ID(ref)
-	if namesItself[ref.Kind] {
+	if kindsIdentifiedByName[ref.Kind] {
 		id = ref.Name
 		bound = true
 	}
 	if bound {
 		all = append(all, id)
 	}
-	if c := plan.Change(ref); !bound || partOf[ref.Kind] {
+	if c := plan.Change(ref); !bound || kindsChangedViaParent[ref.Kind] {
 		for _, parent := range topology.Needs(cmp.Or(c.Have, c.Want)) {
 			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
 				all = append(all, id)
@@ -195,40 +203,40 @@ func names(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string {
 	return all
 }
 
-// partOf are the kinds that calls change by naming what they belong to.
-var partOf = map[topology.Kind]bool{
+// kindsChangedViaParent are the kinds that API calls change by naming the parent resource.
+var kindsChangedViaParent = map[topology.Kind]bool{
 	topology.KindSecurityGroupRule: true, topology.KindLifecycleHook: true, topology.KindScalingPolicy: true, topology.KindScheduledAction: true,
 }
 
-// passing are calls that autoscalers, controllers and AWS make all day, and that change nothing that is compared.
-var passing = []string{
+// routineCalls are calls that autoscalers, controllers and AWS make constantly, and that change nothing that a plan compares.
+var routineCalls = []string{
 	"SetDesiredCapacity", "TerminateInstanceInAutoScalingGroup", "SetInstanceProtection", "SetInstanceHealth", "CompleteLifecycleAction",
 	"RecordLifecycleActionHeartbeat", "RegisterTargets", "DeregisterTargets", "AttachVolume", "DetachVolume", "CreateSnapshot", "RunInstances",
 	"TerminateInstances", "SharedSnapshotVolumeCreated",
 }
 
-// pick is the last call before the finding was seen that can have made it.
-func (t Trace) pick(events map[string][]Event) *Event {
+// findCause returns the last event before the finding was first seen that can have caused it, or nil.
+func (t Trace) findCause(events map[string][]Event) *Event {
 	var best *Event
 	for _, id := range t.IDs {
-		for _, d := range events[id] {
-			if d.At.After(t.Since) || !t.Sort.makes(d.Call) {
+		for _, e := range events[id] {
+			if e.At.After(t.Since) || !t.Sort.canBeCausedBy(e.Call) {
 				continue
 			}
-			if best == nil || d.At.After(best.At) {
-				best = &d
+			if best == nil || e.At.After(best.At) {
+				best = &e
 			}
 		}
 	}
 	return best
 }
 
-// String is who did it, with what, and when.
-func (d Event) String() string {
-	return fmt.Sprintf("by %s with %s at %s", d.By, d.Call, d.At.UTC().Format(time.RFC3339))
+// String returns the actor, the call and the time.
+func (e Event) String() string {
+	return fmt.Sprintf("by %s with %s at %s", e.By, e.Call, e.At.UTC().Format(time.RFC3339))
 }
 
-// actors are those who made the findings, each once.
+// actors returns the distinct actors that caused the findings, starting with the most urgent finding.
 func (r Report) actors() []string {
 	var all []string
 	for _, f := range r.byUrgency() {

@@ -165,7 +165,7 @@ func TestWhatIsGoneIsSearchedForByWhatItBelongedTo(t *testing.T) {
 		"a subnet":              {diff.Change{Ref: aSubnet.Ref(), Effect: diff.InPlace, Have: aSubnet, Want: aSubnet}, ids, []string{"subnet-1"}},
 		"a subnet that is gone": {diff.Change{Ref: aSubnet.Ref(), Effect: diff.Create, Want: aSubnet}, topology.Bindings{}, nil},
 	} {
-		if d := cmp.Diff(c.want, names(c.change.Ref, planOf(c.change), c.bound)); d != "" {
+		if d := cmp.Diff(c.want, lookupIDs(c.change.Ref, planOf(c.change), c.bound)); d != "" {
 			t.Errorf("%s: %s", name, d)
 		}
 	}

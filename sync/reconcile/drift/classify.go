@@ -12,27 +12,27 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Input is a plan that has every difference, with what it was made from.
+// Input is a plan with every difference, and the data that it was computed from.
 type Input struct {
 	// Cluster has the policy and the wanted topology.
 	Cluster desired.Cluster
 	Have    topology.Topology
 	IDs     topology.Bindings
 	Plan    diff.Plan
-	// Replan makes the plan again, with some parts as AWS has them; see [diff.Policy.AsFound].
+	// Replan computes the plan again, leaving the given parts as they are in AWS; see [diff.Policy.AsFound].
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
-	// ImageName says how the topologies write the AMI of a launch template today.
+	// ImageName returns the name under which the current topologies refer to a launch template's AMI.
 	ImageName func(template topology.Ref, ami string) string
-	// Requested are resources that an operation needs as the manifests say, such as the volumes of a restore.
+	// Requested are resources whose changes are not drift, because an operation needs them, such as the volumes of a restore.
 	Requested []topology.Ref
 	// NeverApplied is set for a cluster that is new, or is being adopted. It has no drift.
 	NeverApplied bool
-	// Confirmations gets the requests. If it is nil, nothing can be confirmed.
+	// Confirmations receives the confirmation requests. If it is nil, nothing can be confirmed.
 	Confirmations *confirm.Ledger
 	Now           time.Time
 }
 
-// Classify returns the part of a plan that is to be carried out, and a report of the drift.
+// Classify returns the part of the plan to apply, and a report of the drift. It does no I/O.
 func Classify(in Input, history History) (diff.Plan, Report) {
 	c := newClassifier(in, history)
 	for {
@@ -57,7 +57,7 @@ type classifier struct {
 	known bool
 	// changed are the parts that differ between the last applied manifests and these.
 	changed Parts
-	// requested are the parts whose differences are no drift.
+	// requested are the parts whose differences are not drift.
 	requested Parts
 }
 
@@ -75,7 +75,8 @@ func newClassifier(in Input, history History) *classifier {
 	return c
 }
 
-// requestCommitChanges adds what the manifests have changed, except for documents that have drifted as well.
+// requestCommitChanges marks as requested the parts that changed since the last applied manifests. It skips documents that have
+// also drifted, because writing them would overwrite the drift.
 func (c *classifier) requestCommitChanges() {
 	applied := c.history.Applied
 	before, recorded := applied.loadTopology(c.Cluster.Topology)
@@ -99,7 +100,8 @@ func (c *classifier) requestCommitChanges() {
 	}
 }
 
-// driftedDocuments are the parts of a resource that are written whole, and are not as they were applied.
+// driftedDocuments returns the parts of a resource that can only be written as a whole, and that differ in AWS from what was
+// applied.
 func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topology) []string {
 	old, existed := applied.Get(ref)
 	have, exists := c.Have.Get(ref)
@@ -109,7 +111,7 @@ func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topolog
 	return slices.DeleteFunc(diff.DifferingParts(old, have), func(part string) bool { return !diff.IsDocument(ref, part) })
 }
 
-// splitPlan takes the drift that is only reported out of the plan.
+// splitPlan returns the plan without the drift that is only reported, and a report of all drift.
 func (c *classifier) splitPlan() (diff.Plan, Report) {
 	report := Report{Known: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
 	reported := Parts{}
@@ -141,7 +143,7 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	if change.Effect == diff.Forbid && !c.known {
 		return nil
 	}
-	found := slices.DeleteFunc(differences(change), func(f Finding) bool { return c.requested.has(f.Ref, f.part) })
+	found := slices.DeleteFunc(listDifferences(change), func(f Finding) bool { return c.requested.has(f.Ref, f.part) })
 	if len(found) == 0 {
 		return nil
 	}
@@ -152,24 +154,24 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 		f.Risk = risk
 		f.Occurrence = c.history.findOccurrence(*f, c.Now)
 		f.Mode = c.Cluster.Policy.Drift.Mode(risk.String())
-		if f.Recurring || correction.Effect == diff.Forbid || correction.Member != nil { // no policy replaces an etcd member
+		if f.Recurring || correction.Effect == diff.Forbid || correction.Member != nil { // only a confirmation may replace an etcd member
 			f.Mode = desired.ReportDrift
 		}
 	}
 	return found
 }
 
-// isRequested reports whether a commit or a confirmation asks for some of the change.
+// isRequested reports whether a commit or a confirmation asks for any part of the change.
 func (c *classifier) isRequested(change diff.Change) bool {
 	if change.Effect == diff.Create && len(c.changed[change.Ref]) > 0 {
 		return true // the commit changes a resource that is missing
 	}
-	return slices.ContainsFunc(differences(change), func(f Finding) bool {
+	return slices.ContainsFunc(listDifferences(change), func(f Finding) bool {
 		return c.requested.has(f.Ref, f.part) || c.changed.has(f.Ref, f.part)
 	})
 }
 
-// reportDependents adds the corrections that cannot be made without one that is only reported.
+// reportDependents adds to reported every correction that depends, directly or not, on one that is only reported.
 func (c *classifier) reportDependents(findings []Finding, reported Parts) {
 	for more := len(reported) > 0; more; {
 		more = false
@@ -183,6 +185,7 @@ func (c *classifier) reportDependents(findings []Finding, reported Parts) {
 	}
 }
 
+// reportedDependencies returns the resources with reported drift whose correction the change depends on.
 func (c *classifier) reportedDependencies(change diff.Change, reported Parts) (refs []topology.Ref) {
 	for ref := range reported {
 		if dependsOn(change, c.Plan.Change(ref)) {
@@ -206,20 +209,20 @@ func dependsOn(c, other diff.Change) bool {
 	return false
 }
 
-// withoutParts returns the plan that leaves the reported parts as they are. conflicts are the resources whose drift the rest of the
-// plan would overwrite, or depends on. Their changes stay in the plan, which must then not be carried out.
+// withoutParts returns the plan that leaves the reported parts unchanged. conflicts are the resources whose drift the rest of the
+// plan would overwrite or depends on. Their changes stay in the plan, which must then not be applied.
 func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map[topology.Ref]bool) {
 	conflicts = map[topology.Ref]bool{}
 	if len(reported) == 0 {
 		return c.Plan, conflicts
 	}
-	left := map[topology.Ref]diff.Change{}
+	remaining := map[topology.Ref]diff.Change{}
 	replanned := c.Replan(maps.Clone(reported))
 	for ref, parts := range reported {
-		left[ref], conflicts[ref] = c.dropReportedParts(c.Plan.Change(ref), parts, replanned.Change(ref))
+		remaining[ref], conflicts[ref] = c.dropReportedParts(c.Plan.Change(ref), parts, replanned.Change(ref))
 	}
 	remainder := func(change diff.Change) diff.Change {
-		if rest, isReported := left[change.Ref]; isReported && !conflicts[change.Ref] {
+		if rest, isReported := remaining[change.Ref]; isReported && !conflicts[change.Ref] {
 			return rest
 		}
 		return change
@@ -243,15 +246,15 @@ func (c *classifier) withoutParts(reported Parts) (plan diff.Plan, conflicts map
 	return plan, conflicts
 }
 
-// dropReportedParts returns what is left of a change without its reported parts; zero if nothing is. replanned is the change as it is planned
-// with those parts as AWS has them.
+// dropReportedParts returns the change without its reported parts, or the zero change if nothing remains. replanned is the same
+// change, planned with those parts as they are in AWS. conflict is set if a requested change cannot be separated from the drift.
 func (c *classifier) dropReportedParts(change diff.Change, reported []string, replanned diff.Change) (rest diff.Change, conflict bool) {
 	isWhole := slices.Contains(reported, wholeResource) || change.Ref.Kind == topology.KindLaunchTemplate
 	if isWhole {
 		return diff.Change{}, c.isRequested(change)
 	}
-	remaining := partsOf(differences(replanned))
-	for _, f := range differences(change) {
+	remaining := partsOf(listDifferences(replanned))
+	for _, f := range listDifferences(change) {
 		stays := slices.Contains(remaining, f.part)
 		isReported := slices.Contains(reported, f.part)
 		overwritesDrift := isReported && (stays || c.changed.has(f.Ref, f.part))
@@ -266,7 +269,8 @@ func (c *classifier) dropReportedParts(change diff.Change, reported []string, re
 	return replanned, false
 }
 
-// requestConfirmations returns the findings whose correction is confirmed. If there are none, it puts the open requests in the report.
+// requestConfirmations returns the findings whose correction is confirmed. If there are none, it adds the open requests to the
+// report.
 func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) {
 	if c.Confirmations == nil || report.Refused {
 		return nil
@@ -293,7 +297,8 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 	return nil
 }
 
-// newRequest covers each finding with both its values, and when it began. What drifts again later needs a new ID.
+// newRequest returns a confirmation request whose ID covers each finding's actual value, desired value and serial. A field that
+// drifts again later therefore needs a new ID.
 func (c *classifier) newRequest(effect string, findings []Finding) confirm.Request {
 	var facts []string
 	for _, f := range findings {
@@ -303,31 +308,34 @@ func (c *classifier) newRequest(effect string, findings []Finding) confirm.Reque
 	return c.Confirmations.Request(confirm.CorrectDrift, effect, facts)
 }
 
-// riskOf is the risk of a change with that of what it is made for: a launch template is corrected for the
-// instances of its groups, and what belongs to something goes when that goes. A control-plane node's group that is gone is
-// made anew in place, for its member recovers on its volumes; but not if a volume of etcd is gone, too: the
-// member that was on it leaves etcd, and another one joins.
+// riskOf returns the risk of a correction, including that of the changes it leads to. Correcting a launch template rolls its
+// groups, and deleting a resource inherits the risk of deleting its parent.
+//
+// Recreating a missing control-plane group is normally in place, because its etcd member recovers from its volumes. If an etcd
+// volume is missing too, the member must be replaced, which puts quorum at risk.
 func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 	risk := plan.RiskOf(c)
-	if c.Effect == diff.Create && diff.CarriesMember(c.Want) && slices.ContainsFunc(plan.Changes, func(other diff.Change) bool {
-		volume, made := other.Want.(topology.Volume) // for a member whose own is gone
-		return made && other.Effect == diff.Create && volume.EtcdCluster != ""
-	}) {
+	createsEtcdVolume := func(other diff.Change) bool {
+		volume, isVolume := other.Want.(topology.Volume)
+		return isVolume && other.Effect == diff.Create && volume.EtcdCluster != ""
+	}
+	if c.Effect == diff.Create && diff.CarriesMember(c.Want) && slices.ContainsFunc(plan.Changes, createsEtcdVolume) {
 		risk = max(risk, diff.RiskQuorum)
 	}
 	for _, other := range plan.Changes {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
-		switch {
-		case isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll,
-			c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Needs(c.Have), other.Ref):
+		rollsGroup := isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll
+		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Needs(c.Have), other.Ref)
+		if rollsGroup || deletesParent {
 			risk = max(risk, plan.RiskOf(other))
 		}
 	}
 	return risk
 }
 
-// differences are those of a change that can be drift. Instances that are due for their age, or because a user marked them, are none.
-func differences(c diff.Change) []Finding {
+// listDifferences returns the differences in a change that can be drift. Instances that are replaced only because of their age,
+// or because a user marked them, are not drift.
+func listDifferences(c diff.Change) []Finding {
 	switch {
 	case c.Effect == diff.Create || c.Effect == diff.Forbid && c.Have == nil:
 		return []Finding{{Ref: c.Ref, part: wholeResource, Have: missing, Want: "there"}}

@@ -1,6 +1,6 @@
-// Package drift answers: which differences did a commit ask for, and what happens to the others?
+// Package drift separates the differences that a commit asked for from drift, and decides whether to correct or report the drift.
 //
-// Like kubectl apply, it compares three sides: the manifests, AWS, and the manifests that were applied last ([Applied]). A difference
-// that no commit asked for is drift. [Classify] is a pure function that corrects or reports it, by the cluster's policy, by earlier
-// corrections ([History]) and by confirmations. A [Tracker] loads and saves the record. Start with classify.go.
+// Like kubectl apply, it makes a three-way comparison of the manifests, AWS, and the last applied manifests ([Applied]). A
+// difference that no commit asked for is drift. [Classify] is a pure function that decides from the cluster's policy, earlier
+// corrections ([History]) and confirmations. A [Tracker] loads and saves the history. Start with classify.go.
 package drift

@@ -7,102 +7,105 @@ import (
 )
 
 const (
-	// corrections is how often in a row the same thing is corrected.
-	corrections = 2
-	// window is how long ago a correction may be to count as one in a row with the next.
-	window = 24 * time.Hour
-	// lag is how long AWS may tell the value from before a correction: what is written again within it is
-	// the same correction.
-	lag = time.Minute
+	// maxCorrections is how often the same field is corrected within correctionWindow. After that, its drift is only reported.
+	maxCorrections = 2
+	// correctionWindow is how long a correction counts toward maxCorrections.
+	correctionWindow = 24 * time.Hour
+	// readLag is how long AWS may still return the old value after a correction. Corrections within this time count as one.
+	readLag = time.Minute
 )
 
-// A History is what is remembered of a cluster from one plan to the next. Without it, every difference is drift that began now.
+// A History is a cluster's drift state, kept from one plan to the next. With an empty History, every difference is new drift.
 type History struct {
-	// Serial changes with the findings and with the manifests, whose digest is Manifests. It is a time in Unix seconds.
+	// Serial increases whenever the findings or the manifests change. It is a time in Unix seconds. Manifests is the digest of
+	// the manifests.
 	Serial    int64  `json:"serial,omitempty"`
 	Manifests string `json:"manifests,omitempty"`
 	// Seen are the findings of the last check.
 	Seen map[string]Occurrence `json:"seen,omitempty"`
-	// Corrected says when each thing was corrected, the earliest first.
+	// Corrected has the times at which each finding was corrected, oldest first.
 	Corrected map[string][]time.Time `json:"corrected,omitempty"`
-	// Traces are the searches for who made what.
+	// Traces are the CloudTrail searches for the findings' causes.
 	Traces map[string]Trace `json:"traces,omitempty"`
-	// LookupError is why CloudTrail told nothing when it was asked last; empty if it told.
+	// LookupError is the error of the last CloudTrail lookup, or "" if it succeeded.
 	LookupError string  `json:"lookupError,omitempty"`
 	Applied     Applied `json:"applied,omitzero"`
 }
 
-// An Occurrence is what is remembered of a finding.
+// An Occurrence is the stored state of a finding.
 type Occurrence struct {
 	Since time.Time `json:"since"`
-	// Recurring stays until the finding is gone: time alone must not begin the fight anew.
+	// Recurring is set if the drift returned after repeated corrections. It stays set until the finding is gone, so that Quorate
+	// does not start fighting the other actor again later.
 	Recurring bool `json:"recurring,omitempty"`
-	// Serial is that of the history before the finding was recorded. It stands for the beginning in a confirmation's ID: unlike
-	// Since, it is the same for a plan that sees the finding first and for the service that records it.
+	// Serial is the history's serial from before the finding was recorded. Confirmation IDs use it instead of Since, because it
+	// is the same for a plan that sees the finding first and for the service that records it.
 	Serial int64 `json:"serial,omitempty"`
-	// Value is a hash of what AWS has. Another value gets another serial, so that a value that returns revives no ID.
+	// Value is a hash of the value in AWS. Each new value gets a new Serial, so that an old ID stays invalid if an old value
+	// returns.
 	Value string `json:"value,omitempty"`
 }
 
-// findOccurrence says what is remembered of a finding that is seen now.
-func (m History) findOccurrence(f Finding, now time.Time) Occurrence {
+// findOccurrence returns the state to store for a finding that is observed now.
+func (h History) findOccurrence(f Finding, now time.Time) Occurrence {
 	finding := f.key()
-	seen, known := m.Seen[finding]
+	seen, known := h.Seen[finding]
 	if !known {
 		seen.Since = now
 	}
 	if value := f.hashValue(); value != seen.Value {
 		seen.Value = value
-		seen.Serial = m.Serial
+		seen.Serial = h.Serial
 	}
 	recent := 0
-	for _, at := range m.Corrected[finding] {
-		if now.Sub(at) <= window {
+	for _, at := range h.Corrected[finding] {
+		if now.Sub(at) <= correctionWindow {
 			recent++
 		}
 	}
-	// AWS tells the old value for a moment after the last correction.
-	fresh := recent > 0 && now.Sub(m.Corrected[finding][len(m.Corrected[finding])-1]) < lag
-	seen.Recurring = seen.Recurring || recent >= corrections && !fresh
+	// AWS may still return the old value shortly after the last correction.
+	justCorrected := recent > 0 && now.Sub(h.Corrected[finding][len(h.Corrected[finding])-1]) < readLag
+	seen.Recurring = seen.Recurring || recent >= maxCorrections && !justCorrected
 	return seen
 }
 
-// withFindings is the history after a check: what is no longer there is forgotten, but for how often it was corrected.
-func (m History) withFindings(findings []Finding, now time.Time) History {
+// withFindings returns the history with the findings of a new check. It forgets findings that are gone, but keeps their recent
+// corrections.
+func (h History) withFindings(findings []Finding, now time.Time) History {
 	seen := map[string]Occurrence{}
 	for _, f := range findings {
 		seen[f.key()] = f.Occurrence
 	}
-	corrected := maps.Clone(m.Corrected)
+	corrected := maps.Clone(h.Corrected)
 	maps.DeleteFunc(corrected, func(finding string, at []time.Time) bool {
-		_, there := seen[finding]
-		return !there && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > window
+		_, exists := seen[finding]
+		return !exists && now.Sub(slices.MaxFunc(at, time.Time.Compare)) > correctionWindow
 	})
-	if !maps.Equal(m.Seen, seen) {
-		m = m.withNextSerial(now)
+	if !maps.Equal(h.Seen, seen) {
+		h = h.withNextSerial(now)
 	}
-	m.Seen = seen
-	m.Corrected = corrected
-	return m
+	h.Seen = seen
+	h.Corrected = corrected
+	return h
 }
 
-func (m History) withNextSerial(now time.Time) History {
-	m.Serial = max(now.Unix(), m.Serial+1)
-	return m
+func (h History) withNextSerial(now time.Time) History {
+	h.Serial = max(now.Unix(), h.Serial+1)
+	return h
 }
 
-// withCorrections is the history after the findings were corrected.
-func (m History) withCorrections(findings []Finding, now time.Time) History {
+// withCorrections returns the history with a correction recorded for each finding.
+func (h History) withCorrections(findings []Finding, now time.Time) History {
 	corrected := map[string][]time.Time{}
-	maps.Copy(corrected, m.Corrected)
+	maps.Copy(corrected, h.Corrected)
 	for _, f := range findings {
 		before := corrected[f.key()]
-		if len(before) > 0 && now.Sub(before[len(before)-1]) < lag {
+		if len(before) > 0 && now.Sub(before[len(before)-1]) < readLag {
 			continue
 		}
 		before = append(slices.Clone(before), now)
-		corrected[f.key()] = before[max(0, len(before)-corrections):]
+		corrected[f.key()] = before[max(0, len(before)-maxCorrections):]
 	}
-	m.Corrected = corrected
-	return m
+	h.Corrected = corrected
+	return h
 }

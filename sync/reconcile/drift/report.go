@@ -12,32 +12,34 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Finding is one field that is not as it was applied, or a resource that is missing or too many.
+// A Finding is a field that differs from what was applied, or a resource that is missing or unwanted.
 type Finding struct {
 	Ref topology.Ref
 	// Path is the field; empty for the whole resource.
 	Path       string
 	Have, Want string
-	// Risk is the class of its correction.
+	// Risk is the risk class of the correction.
 	Risk diff.Risk
-	// Mode is that of its class, or to report because correcting it does not last.
+	// Mode is the policy's mode for that risk class, or report if the drift cannot be corrected automatically.
 	Mode desired.DriftMode
 	Occurrence
-	// Conflicts is set if the manifests cannot be applied without overwriting it.
+	// Conflicts is set if the manifests cannot be applied without overwriting this drift.
 	Conflicts bool
-	// Unmanaged is set for what is reported and never corrected, and Exposes for a rule among that: see [diff.Unmanaged].
+	// Unmanaged is set for a resource that Quorate reports but never corrects. If that is a security group rule, Exposes lists
+	// the services that it opens. See [diff.Unmanaged].
 	Unmanaged bool
 	Exposes   string
-	// Event is what made it; nil as long as that is not known.
+	// Event is the call that caused the drift, or nil if that is not known.
 	Event *Event
 
 	part string
 }
 
-// key is what a finding is remembered by.
+// key identifies the finding in the [History].
 func (f Finding) key() string { return f.Ref.String() + " " + f.Path }
 
-// hashValue is the same for any instances of a group: an autoscaler changes those faster than a pull request is merged.
+// hashValue hashes the finding's value in AWS. It ignores which instances a group has, because an autoscaler changes those faster
+// than a pull request is merged.
 func (f Finding) hashValue() string {
 	if f.Path == diff.InstancesField || f.Path == diff.SurplusField {
 		f.Have = ""
@@ -45,13 +47,13 @@ func (f Finding) hashValue() string {
 	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(f.Have)))
 }
 
-// Blocked reports that the finding is not corrected.
+// Blocked reports whether the finding is left uncorrected.
 func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
-// AwaitsConfirmation reports that a confirmation would have the finding corrected.
+// AwaitsConfirmation reports whether the finding would be corrected after a confirmation.
 func (f Finding) AwaitsConfirmation() bool { return f.Blocked() && !f.Unmanaged }
 
-// missing is what a finding has that is a whole resource which is not there.
+// missing is the Have value of a finding for a resource that does not exist.
 const missing = "missing"
 
 // A Report is the drift in a plan.
@@ -62,21 +64,21 @@ type Report struct {
 	Findings []Finding
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
-	// Correct confirms all of them, and Overwrite those that conflict with the manifests. Each is zero if there is nothing to confirm,
-	// or if there is no record to tie an ID to.
+	// Correct is the request to correct all blocked drift. Overwrite is the request to correct only the drift that conflicts with
+	// the manifests. Each is zero if there is nothing to confirm, or no stored record to derive an ID from.
 	Correct, Overwrite confirm.Request
-	// Refused reports that drift stands in the way of everything, because it must not be corrected.
+	// Refused is set if correcting some drift is forbidden, which blocks the whole plan.
 	Refused bool
-	// Paused reports that nothing is corrected until the cluster is resumed.
+	// Paused is set if nothing is corrected until the cluster is resumed.
 	Paused bool
-	// SaveError is why the record could not be written; empty if it was.
+	// SaveError is why the history could not be saved, or "".
 	SaveError string
 
 	// pending is [Applied.Pending] once the plan proceeds.
 	pending Parts
 }
 
-// Fixing counts the findings that are corrected.
+// Fixing returns the number of findings that the plan corrects.
 func (r Report) Fixing() int {
 	n := 0
 	for _, f := range r.Findings {
@@ -87,12 +89,12 @@ func (r Report) Fixing() int {
 	return n
 }
 
-// HasConflicts reports that the plan must not be carried out before [Report.Overwrite] is confirmed.
+// HasConflicts reports whether the plan must wait until [Report.Overwrite] is confirmed.
 func (r Report) HasConflicts() bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Conflicts })
 }
 
-// ReportUnmanaged is a report with only the unmanaged items of a plan.
+// ReportUnmanaged returns a report with only the plan's unmanaged resources.
 func ReportUnmanaged(plan diff.Plan, now time.Time) Report {
 	var report Report
 	report.addUnmanaged(plan.Unmanaged, History{}, now)

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Status is the report as a commit status.
+// Status returns the state and the description of the drift commit status.
 func (r Report) Status(cluster string) (commitstatus.State, string) {
 	switch {
 	case r.SaveError != "":
@@ -25,11 +25,12 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 	return commitstatus.Pending, commitstatus.Describe(r.Why(cluster))
 }
 
-// Why is the condition of a report that has findings. The worst finding decides its code.
+// Why returns the condition for a report that has findings. The most severe finding determines its code.
 func (r Report) Why(cluster string) condition.Condition {
 	var names, rules, services []string
 	for _, f := range r.byUrgency() {
-		if names = append(names, f.name(cluster)); f.Exposes == "" {
+		names = append(names, f.shortName(cluster))
+		if f.Exposes == "" {
 			continue
 		}
 		rules = append(rules, strings.ReplaceAll(f.Ref.Name, "."+cluster, ""))
@@ -49,10 +50,10 @@ func (r Report) Why(cluster string) condition.Condition {
 	switch {
 	case r.Refused:
 		return condition.Of(condition.DriftForbidden, "since", since+by, "fields", fields)
-	case slices.ContainsFunc(r.Findings, Finding.returns):
-		return condition.Of(condition.DriftReturns, "corrections", corrections, "since", since+by, "fields", fields, "confirm", valueOf(r.Correct))
+	case slices.ContainsFunc(r.Findings, Finding.isBlockedAsRecurring):
+		return condition.Of(condition.DriftReturns, "corrections", maxCorrections, "since", since+by, "fields", fields, "confirm", confirmationText(r.Correct))
 	case slices.ContainsFunc(r.Findings, Finding.AwaitsConfirmation):
-		return condition.Of(condition.DriftBlocked, "count", len(names), "by", by, "since", since, "fields", fields, "confirm", valueOf(r.Correct))
+		return condition.Of(condition.DriftBlocked, "count", len(names), "by", by, "since", since, "fields", fields, "confirm", confirmationText(r.Correct))
 	case len(rules) > 0:
 		return condition.Of(condition.UnmanagedRuleExposes, "services", strings.Join(services, ", "), "rules", strings.Join(rules, ", ")+addedBy)
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Unmanaged }):
@@ -63,25 +64,25 @@ func (r Report) Why(cluster string) condition.Condition {
 	return condition.Of(condition.DriftCorrecting, "count", len(names), "since", since+by, "fields", fields)
 }
 
-// Conflict is why the manifests are not applied; zero unless they would overwrite drift that is only reported.
+// Conflict returns a condition if applying the manifests would overwrite drift that is only reported, and otherwise zero.
 func (r Report) Conflict(cluster string) condition.Condition {
 	var names []string
 	for _, f := range r.Findings {
 		if f.Conflicts {
-			names = append(names, f.name(cluster))
+			names = append(names, f.shortName(cluster))
 		}
 	}
 	if len(names) == 0 {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.DriftConflict, "fields", strings.Join(names, ", "), "confirm", valueOf(r.Overwrite))
+	return condition.Of(condition.DriftConflict, "fields", strings.Join(names, ", "), "confirm", confirmationText(r.Overwrite))
 }
 
-func valueOf(r confirm.Request) string { return cmp.Or(r.Value, "(see quorate plan)") }
+func confirmationText(r confirm.Request) string { return cmp.Or(r.Value, "(see quorate plan)") }
 
-func (f Finding) returns() bool { return f.Recurring && f.Blocked() }
+func (f Finding) isBlockedAsRecurring() bool { return f.Recurring && f.Blocked() }
 
-// Oldest is when the first of the findings was first seen; zero if there is none.
+// Oldest returns when the oldest finding was first seen, or the zero time if there are no findings.
 func (r Report) Oldest() time.Time {
 	if len(r.Findings) == 0 {
 		return time.Time{}
@@ -89,16 +90,24 @@ func (r Report) Oldest() time.Time {
 	return slices.MinFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) }).Since
 }
 
-// byUrgency are the findings with those first that need action.
+// byUrgency returns the findings sorted by urgency: exposed services, then recurring drift, then blocked drift, then the rest.
 func (r Report) byUrgency() []Finding {
 	rank := func(f Finding) int {
-		return slices.Index([]bool{f.Exposes != "", f.Recurring, f.Blocked(), true}, true)
+		switch {
+		case f.Exposes != "":
+			return 0
+		case f.Recurring:
+			return 1
+		case f.Blocked():
+			return 2
+		}
+		return 3
 	}
 	return slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int { return rank(a) - rank(b) })
 }
 
-// name is the field as users know it, short enough for a status.
-func (f Finding) name(cluster string) string {
+// shortName describes the finding briefly enough for a commit status. It omits the cluster's name.
+func (f Finding) shortName(cluster string) string {
 	ref := string(f.Ref.Kind) + "/" + strings.TrimSuffix(f.Ref.Name, "."+cluster)
 	if f.Exposes != "" {
 		return ref + " exposes " + f.Exposes
@@ -112,7 +121,7 @@ func (f Finding) name(cluster string) string {
 	return ref + " " + f.Path
 }
 
-// Sentence tells all of a finding on one line, for logs and pages.
+// Sentence describes the finding in full on one line, for logs and the web UI.
 func (f Finding) Sentence() string {
 	text := f.Ref.String()
 	if f.Path != "" {

@@ -23,33 +23,33 @@ type Store interface {
 	Save(ctx context.Context, h History) error
 }
 
-// A Role is what a process does with the history.
+// A Role determines how a process uses the history.
 type Role int
 
 const (
-	// Preview only reads it, as quorate plan does.
+	// Preview only reads the history, as quorate plan does.
 	Preview Role = iota
-	// Operator is quorate apply. It leaves the service's record of the applied manifests as it is: to the service, what it changes is drift.
+	// Operator is quorate apply. It keeps a service's record of the applied manifests, so the service sees its changes as drift.
 	Operator
-	// Service also logs drift, finds out who made it, and counts corrections.
+	// Service also logs drift, finds out who caused it, and counts corrections.
 	Service
 )
 
-// A Tracker tells drift from commits for one cluster, during one reconcile.
+// A Tracker classifies one cluster's drift and updates its history, during one reconcile.
 type Tracker struct {
 	Role  Role
 	Store Store
-	// Log gets each finding when it is new, and Events says who changed what. Only a [Service] needs them.
+	// Log receives each new finding, and Events finds its cause. Only the [Service] role needs them.
 	Log    *slog.Logger
 	Events Events
 
-	// saved is the history as the store has it, and cluster what was planned last.
+	// saved is the history as it is in the store. cluster is the cluster of the last Evaluate call.
 	saved   History
 	cluster desired.Cluster
 }
 
-// Evaluate is [Classify] with the stored history. The error is for a history that cannot be read; that it could not be saved is in
-// the report.
+// Evaluate runs [Classify] with the stored history, and saves the new findings. It returns an error if the history cannot be
+// read. A failure to save it goes into [Report.SaveError].
 func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, report Report, err error) {
 	if t.Role == Preview && in.Plan.Empty() {
 		return in.Plan, ReportUnmanaged(in.Plan, in.Now), nil
@@ -67,13 +67,13 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 		return plan, report, nil
 	}
 	history = history.withFindings(report.Findings, in.Now)
-	if history.Manifests != in.Cluster.Digest { // an ID in them that has matched nothing must not match later drift
+	if history.Manifests != in.Cluster.Digest { // an unused confirmation ID in the manifests must not match later drift
 		history = history.withNextSerial(in.Now)
 		history.Manifests = in.Cluster.Digest
 	}
 	if t.Role == Service {
 		t.logNewFindings(report.Findings)
-		history = t.attribute(ctx, in.Cluster.Name, history, in.Plan, in.IDs, report.Findings, in.Now)
+		history = t.attributeFindings(ctx, in.Cluster.Name, history, in.Plan, in.IDs, report.Findings, in.Now)
 	}
 	if err := t.save(ctx, history); err != nil {
 		report.SaveError = err.Error()
@@ -89,17 +89,18 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 	}
 }
 
-// RecordStart is called before the evaluated plan is carried out.
+// RecordStart saves the evaluated manifests and their pending parts. It must be called before the plan is applied.
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
 	return t.saveApplied(ctx, Applied{Done: report.Known, Pending: report.pending}, now)
 }
 
-// RecordDone is called when nothing is left of the evaluated manifests, apart from drift that is only reported.
+// RecordDone saves that the evaluated manifests are fully applied, apart from drift that is only reported.
 func (t *Tracker) RecordDone(ctx context.Context, now time.Time) error {
 	return t.saveApplied(ctx, Applied{Done: true}, now)
 }
 
-// saveApplied takes Done and Pending from progress.
+// saveApplied records the evaluated cluster as applied, with Done and Pending from progress. If a service wrote the record, other
+// roles update only Pending.
 func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Time) (err error) {
 	next := t.saved
 	if next.Serial == 0 {
@@ -121,8 +122,8 @@ func (t *Tracker) saveApplied(ctx context.Context, progress Applied, now time.Ti
 	return t.save(ctx, next)
 }
 
-// RecordDeletion is called before a cluster is deleted. If the deletion is reverted, what it has removed is then created again,
-// whatever the drift policy says.
+// RecordDeletion resets the history to an empty topology before a cluster is deleted. If the deletion is reverted, the deleted
+// resources are then recreated, whatever the drift policy says.
 func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
 	if t.saved, err = t.Store.Load(ctx); err != nil {
 		return err
@@ -134,7 +135,7 @@ func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
 	return t.save(ctx, next)
 }
 
-// RecordCorrections counts a correction for each finding whose resource is among those that a reconcile finished.
+// RecordCorrections records a correction for each unblocked finding whose resource is in done. Only the [Service] role does so.
 func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []topology.Ref, now time.Time) error {
 	if t.Role != Service {
 		return nil
@@ -143,8 +144,9 @@ func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []t
 	return t.save(ctx, t.saved.withCorrections(corrected, now))
 }
 
+// save writes the history if it has changed.
 func (t *Tracker) save(ctx context.Context, next History) error {
-	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Applied{}, "Topology")) { // the hash stands for it
+	if cmp.Equal(t.saved, next, cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Applied{}, "Topology")) { // comparing Hash is enough
 		return nil
 	}
 	if err := t.Store.Save(ctx, next); err != nil {
@@ -154,19 +156,19 @@ func (t *Tracker) save(ctx context.Context, next History) error {
 	return nil
 }
 
-// Stored keeps the history in the cluster's folder of the state store.
-func Stored(s *state.Store) Store { return stored{s} }
+// Stored returns a Store that keeps the history in the cluster's folder of the state store.
+func Stored(s *state.Store) Store { return stateStore{s} }
 
-type stored struct{ store *state.Store }
+type stateStore struct{ store *state.Store }
 
 const document = "drift.json"
 
-func (s stored) Load(ctx context.Context) (History, error) {
+func (s stateStore) Load(ctx context.Context) (History, error) {
 	h, _, err := state.Get[History](ctx, s.store, document)
 	return h, err
 }
 
-func (s stored) Save(ctx context.Context, h History) error {
+func (s stateStore) Save(ctx context.Context, h History) error {
 	return state.Update(ctx, s.store, document, func(old *History) error {
 		*old = h
 		return nil

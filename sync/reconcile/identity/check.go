@@ -18,16 +18,16 @@ import (
 
 // A Checker records and checks the identities of clusters.
 type Checker struct {
-	// Account asks AWS whose credentials these are.
+	// Account returns the ID of the AWS account that the credentials belong to.
 	Account func(ctx context.Context) (string, error)
-	// Gone asks AWS for a resource by its id; [actual.Gone] does.
+	// Gone requests a resource by its ID, and reports whether it no longer exists; see [actual.Gone].
 	Gone func(ctx context.Context, id string) (bool, error)
-	// Stores opens kops's files, and Store the cluster's folder of Quorate's state.
+	// Stores opens kops state stores. Store opens the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
 	Store  func(context.Context, desired.Cluster) (*state.Store, error)
-	// ManagedClaims are those of the other clusters of a service; nil for a command.
+	// ManagedClaims returns the claims of the service's other clusters. It is nil for a command.
 	ManagedClaims func() []desired.Claims
-	// Audited is the identity in the audit log; nil for a command that has no repository.
+	// Audited returns the identity from the audit log. It is nil for a command without a repository.
 	Audited func(ctx context.Context, cluster string) (Identity, error)
 
 	prefetched func() (stored Identity, found bool, err error)
@@ -35,34 +35,34 @@ type Checker struct {
 
 // A Result is what one check found.
 type Result struct {
-	// Identity is what is known now.
+	// Identity is the recorded identity, updated with the observation.
 	Identity Identity
 	// Refused are the resources that the plan must not create, each with its reason.
 	Refused map[topology.Ref]condition.Condition
-	// GivenUp are the IDs of the lost resources that the plan may create anew.
+	// GivenUp are the IDs of the lost resources that the plan may recreate.
 	GivenUp []string
 
 	known *record // nil if nothing was checked
 }
 
-// A Loss is a VPC, or some etcd volumes, that the cluster had and AWS no longer shows.
+// A Loss is a VPC or a set of etcd volumes that the cluster had, and that AWS no longer lists.
 type Loss struct {
-	// IDs has the name of a volume whose ID was never recorded.
+	// IDs are the lost resources. A volume whose ID was never recorded is listed by name.
 	IDs []string
-	// Deleted is set if AWS has confirmed that they are gone. Otherwise the cluster is only asked to be elsewhere.
+	// Deleted is set if AWS has confirmed that they are gone. Otherwise the account, the region or the VPC has changed.
 	Deleted bool
-	// Effect is that of giving them up; see [confirm.Request.Effect].
+	// Effect describes what accepting the loss does; see [confirm.Request.Effect].
 	Effect string
 }
 
-// ConfirmLoss says whether a loss is accepted, and otherwise how to confirm it.
+// ConfirmLoss returns the confirmation request for a loss. The loss is accepted if the request is confirmed.
 type ConfirmLoss func(Loss) confirm.Request
 
-// DeletionBegan reports that an earlier reconcile was allowed to delete the cluster.
+// DeletionBegan reports whether an earlier reconcile was allowed to delete the cluster.
 func (r Result) DeletionBegan() bool { return r.known != nil && r.known.Deleting }
 
-// Check compares what AWS lists with the record. After an error nothing may be changed: the cluster is in another account
-// or region, AWS has a resource that it did not list, or a request failed.
+// Check compares the observed state with the recorded identity. After an error, the caller must change nothing: the cluster is in
+// another account or region, AWS has a resource that it did not list, or a request failed.
 func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss) (Result, error) {
 	if c.ConfigBase == "" { // the planner reports a missing state store
 		return Result{}, nil
@@ -71,52 +71,55 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	if err != nil {
 		return Result{}, err
 	}
-	observed := observe(account, c, state)
-	known, err := k.load(ctx, c, observed)
+	observed := observedIdentity(account, c, state)
+	known, err := k.loadRecord(ctx, c, observed)
 	if err != nil {
 		return Result{}, fmt.Errorf("find out where %s lives: %w", c.Name, err)
 	}
 	r := Result{Refused: map[topology.Ref]condition.Condition{}, known: &known}
-	if err := k.checkPlace(ctx, c, observed, confirmLoss, &r); err != nil {
+	if err := k.checkLocation(ctx, c, observed, confirmLoss, &r); err != nil {
 		return Result{}, err
 	}
 	r.Identity = known.merge(observed)
 	switch {
-	case c.Policy.Deletion && remains(state):
+	case c.Policy.Deletion && hasVolumesOrVPC(state):
 		r.Identity.Deleting = true
 	case c.Policy.Deletion:
-		r.Identity, err = Identity{}, k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
-	case known.Deleting: // and the author took that back
-		r.Identity, err = Identity{Recreated: true}.merge(observed), k.proveGone(ctx, withoutRetired(known.unlisted(observed), state)...)
+		r.Identity = Identity{}
+		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
+	case known.Deleting: // the deletion was reverted
+		r.Identity = Identity{Recreated: true}.merge(observed)
+		err = k.proveGone(ctx, withoutRetired(known.unlistedIDs(observed), state)...)
 	case len(r.Refused) == 0:
-		if err = k.checkVolumes(ctx, c, state, confirmLoss, &r); err == nil && len(r.Refused) == 0 {
-			err = k.proveGone(ctx, known.missing(c.Topology, state.Bindings)...)
+		err = k.checkVolumes(ctx, c, state, confirmLoss, &r)
+		if err == nil && len(r.Refused) == 0 {
+			err = k.proveGone(ctx, known.missingNetworkIDs(c.Topology, state.Bindings)...)
 		}
 	}
 	return r, err
 }
 
-// Verify is [Checker.Check] for a cluster that was observed without its manifests. whole reports that it has every etcd
-// volume on record, and that its deletion has not started, so that it may be repaired.
-func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.State) (whole bool, err error) {
+// Verify is [Checker.Check] for a cluster that was observed without its manifests. intact reports whether it may be repaired: it
+// has all its recorded etcd volumes, and its deletion has not started.
+func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.State) (intact bool, err error) {
 	account, err := k.Account(ctx)
 	if err != nil {
 		return false, err
 	}
-	observed := observe(account, c, state)
-	known, err := k.load(ctx, c, observed)
+	observed := observedIdentity(account, c, state)
+	known, err := k.loadRecord(ctx, c, observed)
 	if err != nil {
 		return false, err
 	}
-	if err := samePlace(c.Name, known.Identity, observed); err != nil {
+	if err := checkAccountAndRegion(c.Name, known.Identity, observed); err != nil {
 		return false, err
 	}
-	known.VPC = "" // it is not observed; the volumes stand for it
-	return !known.Deleting && len(observed.Volumes) > 0 && len(known.unlisted(observed)) == 0, nil
+	known.VPC = "" // the VPC is not observed here; finding the volumes is proof enough
+	return !known.Deleting && len(observed.Volumes) > 0 && len(known.unlistedIDs(observed)) == 0, nil
 }
 
-// samePlace is an error if the account or the region is not the known one.
-func samePlace(cluster string, known, observed Identity) error {
+// checkAccountAndRegion returns an error if the observed account or region differs from the recorded one.
+func checkAccountAndRegion(cluster string, known, observed Identity) error {
 	switch {
 	case known.Account != "" && known.Account != observed.Account:
 		return condition.Fail(condition.Of(condition.AnotherAccount, "cluster", cluster, "known", known.Account, "observed", observed.Account))
@@ -126,21 +129,22 @@ func samePlace(cluster string, known, observed Identity) error {
 	return nil
 }
 
-// remains reports that AWS still lists a volume of the cluster, or a VPC that it owns.
-func remains(state actual.State) bool {
+// hasVolumesOrVPC reports whether AWS still lists a volume of the cluster, or a VPC that it owns.
+func hasVolumesOrVPC(state actual.State) bool {
 	return len(topology.Of[topology.Volume](state.Topology)) > 0 ||
 		slices.ContainsFunc(topology.Of[topology.VPC](state.Topology), func(v topology.VPC) bool { return v.Ownership == topology.Owned })
 }
 
-// checkPlace refuses every account, region and VPC but the known ones, unless the VPC is given up. The record then starts over.
-func (k *Checker) checkPlace(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, r *Result) error {
+// checkLocation refuses any account, region or VPC other than the recorded ones. If the loss of the recorded VPC is confirmed, it
+// resets the record instead.
+func (k *Checker) checkLocation(ctx context.Context, c desired.Cluster, observed Identity, confirmLoss ConfirmLoss, r *Result) error {
 	known := r.known
-	elsewhere := samePlace(c.Name, known.Identity, observed)
-	isDeleted := elsewhere == nil && (c.Policy.Deletion || known.Deleting)
+	locationErr := checkAccountAndRegion(c.Name, known.Identity, observed)
+	isDeleted := locationErr == nil && (c.Policy.Deletion || known.Deleting)
 	if known.VPC == "" || known.VPC == observed.VPC || isDeleted {
-		return elsewhere
+		return locationErr
 	}
-	loss := Loss{IDs: []string{known.VPC}, Deleted: elsewhere == nil && observed.VPC == "", Effect: "give up " + known.VPC + ", and create the cluster again without its data"}
+	loss := Loss{IDs: []string{known.VPC}, Deleted: locationErr == nil && observed.VPC == "", Effect: "give up " + known.VPC + ", and create the cluster again without its data"}
 	if loss.Deleted {
 		if err := k.proveGone(ctx, known.VPC); err != nil {
 			return err
@@ -150,7 +154,7 @@ func (k *Checker) checkPlace(ctx context.Context, c desired.Cluster, observed Id
 	for _, v := range topology.Of[topology.VPC](c.Topology) {
 		ref = v.Ref()
 	}
-	failure, isElsewhere := errors.AsType[*condition.FailureError](elsewhere)
+	failure, isElsewhere := errors.AsType[*condition.FailureError](locationErr)
 	switch request := confirmLoss(loss); {
 	case request.Confirmed:
 		r.GivenUp = loss.IDs
@@ -160,12 +164,12 @@ func (k *Checker) checkPlace(ctx context.Context, c desired.Cluster, observed Id
 	case loss.Deleted:
 		r.Refused[ref] = condition.Of(condition.VPCLost, "vpc", known.VPC, "confirm", request.Value)
 	default:
-		r.Refused[ref] = condition.Of(condition.VPCExchanged, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
+		r.Refused[ref] = condition.Of(condition.VPCMismatch, "known", known.VPC, "observed", observed.VPC, "confirm", request.Value)
 	}
 	return nil
 }
 
-// checkVolumes refuses to create an etcd volume that existed before: it may have had the only copy of the data.
+// checkVolumes refuses to recreate a lost etcd volume without a confirmation, because it may have had the only copy of the data.
 func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state actual.State, confirmLoss ConfirmLoss, r *Result) error {
 	var volumes []topology.Volume
 	loss := Loss{Deleted: true}
@@ -194,12 +198,13 @@ func (k *Checker) checkVolumes(ctx context.Context, c desired.Cluster, state act
 	return nil
 }
 
-// findLostVolume returns the ID of a wanted volume that existed and is gone; empty for any other.
+// findLostVolume returns the ID of a desired volume that existed and is gone, or its name if no ID was recorded. It returns "" if
+// the volume is not lost.
 func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state actual.State, known record, v topology.Volume) (string, error) {
 	_, listed := state.Topology.Get(v.Ref())
 	id, recorded := known.Volumes[v.Name]
 	switch {
-	case listed, isRetired(id, state): // Quorate took it out of use, and its data is still there
+	case listed, isRetired(id, state): // Quorate detached a retired volume, and its data still exists
 		return "", nil
 	case recorded:
 		return id, k.proveGone(ctx, id)
@@ -212,7 +217,8 @@ func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state a
 	return v.Name, nil
 }
 
-// proveGone asks for each resource by its id. It is an error if AWS has one: its list was wrong, or the tags were removed.
+// proveGone requests each resource by its ID, and returns an error if one still exists. Then AWS's list was wrong, or the
+// resource's tags were removed.
 func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 	for _, id := range ids {
 		gone, err := k.Gone(ctx, id)
@@ -226,8 +232,8 @@ func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 	return nil
 }
 
-// wasMember tells without a record whether a volume existed: the tags of the other volumes name its member, and
-// etcd-manager has created the etcd cluster.
+// wasMember reports whether a volume existed, for a cluster without a record. It did if the tags of the other volumes name its
+// member, and etcd-manager has created the etcd cluster.
 func (k *Checker) wasMember(ctx context.Context, c desired.Cluster, state actual.State, v topology.Volume) (bool, error) {
 	for _, other := range topology.Of[topology.Volume](state.Topology) {
 		if other.EtcdCluster == v.EtcdCluster && !slices.Contains(other.Members, v.Member) {
@@ -245,7 +251,8 @@ func withoutRetired(ids []string, state actual.State) []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return isRetired(id, state) })
 }
 
-// adviseRestore is empty if most members of the volume's etcd cluster still have theirs, and can fill an empty one.
+// adviseRestore returns the advice to restore etcd, as part of a message. It returns "" if a majority of the members still have
+// their volumes, because they can replicate the data to an empty one.
 func adviseRestore(lost topology.Volume, state actual.State) string {
 	left := slices.DeleteFunc(topology.EtcdVolumes(state.Topology), func(v topology.Volume) bool { return v.EtcdCluster != lost.EtcdCluster })
 	if 2*len(left) > len(lost.Members) {

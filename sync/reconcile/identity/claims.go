@@ -20,15 +20,16 @@ import (
 // SettingsDocument holds the last accepted [desired.Settings], in the cluster's folder of Quorate's state.
 const SettingsDocument = "settings.json"
 
-// A Survey is what the state stores say about the claims of a cluster.
+// A Survey is what the state stores show about a cluster's claims.
 type Survey struct {
-	// New are the claims that the cluster's manifests in its state store do not make yet.
+	// New are the claims that the manifests in the cluster's state store do not make yet.
 	New []desired.Claim
-	// Holders are the other clusters that have one of them.
+	// Holders are the other clusters that already have one of the new claims.
 	Holders []desired.Claims
 }
 
-// CheckClaims returns a [condition.ClaimConflict] if the cluster newly claims what belongs to another.
+// CheckClaims returns an error with [condition.ClaimConflict] if the cluster newly claims something that belongs to another
+// cluster.
 func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 	survey, err := k.SurveyClaims(ctx, c)
 	if err != nil {
@@ -41,7 +42,8 @@ func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 	return survey.Check(c, managed)
 }
 
-// Check is [Checker.CheckClaims] without I/O. managed are the clusters of the service. Only these are named in the error.
+// Check is [Checker.CheckClaims] without I/O. managed are the claims of the service's clusters. The error names the other cluster
+// only if it is one of those.
 func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.Holders))
 	if !found {
@@ -61,8 +63,9 @@ func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	return condition.Fail(condition.Of(condition.ClaimConflict, "what", what, "owner", owner, "sharing", sharing))
 }
 
-// SurveyClaims only reads. If the cluster has no new claim, that is one list of its own folder. Otherwise it also reads the
-// manifests of the clusters beside it, and of those above and just below each store that it names.
+// SurveyClaims finds the cluster's new claims, and the clusters that already have them. It is read-only. Without a new claim, it
+// reads only the cluster's own folder. Otherwise it also reads the manifests of sibling clusters, and of the clusters above and
+// directly below each store that the cluster names.
 func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, error) {
 	own := desired.NormalizeStore(c.ConfigBase)
 	if !strings.HasPrefix(own, "s3://") {
@@ -93,7 +96,8 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 	return survey, err
 }
 
-// findNeighbors lists the folders, other than the cluster's own, in which the holder of a claim may have its config.
+// findNeighbors returns the folders, other than the cluster's own, that may have the config of a cluster with a conflicting
+// claim.
 func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desired.Claim) ([]string, error) {
 	parents := []string{topology.Beside(own)}
 	folders := []string{}
@@ -112,7 +116,7 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 		if err == nil {
 			names, err = kopsstore.Folders(ctx, store)
 		}
-		if err != nil && !isOutOfReach(err) {
+		if err != nil && !isInaccessible(err) {
 			return nil, err
 		}
 		for _, name := range names {
@@ -125,21 +129,24 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 	return slices.DeleteFunc(slices.Compact(folders), func(folder string) bool { return folder == own }), nil
 }
 
-// isOutOfReach reports a bucket that is missing or closed to Quorate. If the cluster needs it, the plan fails later.
-func isOutOfReach(err error) bool {
+// isInaccessible reports whether err means that a bucket is missing, or that access was denied. If the cluster needs that bucket,
+// the plan fails later.
+func isInaccessible(err error) bool {
 	_, denied := awsapi.Denied(err)
 	return denied || awsapi.Code(err) == "NoSuchBucket"
 }
 
-// readClaims is zero if the folder has no cluster. One whose config may be listed but not read claims just its folder.
+// readClaims returns the claims of the cluster in a folder, or the zero value if there is none. A cluster whose config can be
+// listed but not read claims only its folder.
 func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool) (desired.Claims, error) {
 	store, err := k.Stores.Open(ctx, folder)
 	var objects []kopsstore.Object
 	if err == nil {
 		objects, err = store.Objects(ctx, "config", "")
 	}
-	if objects = slices.DeleteFunc(objects, func(o kopsstore.Object) bool { return o.Key != "config" }); len(objects) == 0 {
-		if isOutOfReach(err) {
+	objects = slices.DeleteFunc(objects, func(o kopsstore.Object) bool { return o.Key != "config" })
+	if len(objects) == 0 {
+		if isInaccessible(err) {
 			err = nil
 		}
 		return desired.Claims{}, err
@@ -158,7 +165,7 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		}
 		return desired.File{Name: o.Key, Data: data}, err
 	})
-	if isOutOfReach(err) {
+	if isInaccessible(err) {
 		return desired.Claims{Items: []desired.Claim{{Kind: desired.ClaimStateStore, Value: folder}}}, nil
 	}
 	if err != nil {
@@ -170,8 +177,9 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 	return desired.Claims{}, nil
 }
 
-// completeHolder is zero for a cluster that has none of the claims. Otherwise it adds what Quorate has on record: what the
-// cluster shares, and that it was deleted, which frees all but its stores. If that cannot be read, nothing is shared or freed.
+// completeHolder returns the zero value if holder overlaps none of the claims. Otherwise it adds what Quorate has recorded about
+// the holder: what it shares, and whether it was deleted, which frees all its claims except stores. If those records cannot be
+// read, nothing is shared or freed.
 func (k *Checker) completeHolder(ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim) desired.Claims {
 	if !slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }) {
 		return desired.Claims{}

@@ -1,16 +1,15 @@
-// Package identity answers one question: does AWS still show the account, VPC and etcd volumes that this cluster had
-// before?
+// Package identity checks that AWS still has the account, VPC and etcd volumes that a cluster had before.
 //
-// To a planner, a cluster that AWS does not list is a cluster to create. With another account's credentials, or after one
-// empty answer, it would create an empty cluster beside the real one. This package prevents that. Each reconcile records
-// where the cluster is, its [Identity], beside the state store (record.go). The next one compares (check.go):
+// A planner creates any cluster that AWS does not list. With another account's credentials, or after one empty response, it would
+// create an empty cluster next to the real one. To prevent that, each reconcile records the cluster's [Identity] next to the
+// state store (record.go), and the next one compares it with AWS (check.go):
 //
-//   - Another account or region: an error, and nothing is planned.
-//   - The VPC or a volume is not listed, but AWS finds it by its id: an error, and the next reconcile asks again.
-//     The same holds for gateways, route tables, addresses and DHCP options, which are created again once they are gone.
-//   - The VPC or a volume is really gone: the plan refuses to create it, until the author confirms the loss.
+//   - Another account or region is an error, and nothing is planned.
+//   - If the VPC or a volume is not listed, but AWS finds it by ID, that is an error, and the next reconcile tries again. The
+//     same applies to gateways, route tables, Elastic IPs and DHCP options, which are recreated once they are really gone.
+//   - If the VPC or a volume is really gone, the plan refuses to recreate it until the author confirms the loss.
 //
-// It also keeps a cluster from claiming the stores, names or instance profiles of another one (claims.go).
+// The package also keeps a cluster from claiming the stores, names or instance profiles of another one (claims.go).
 //
 // Start with [Checker.Check] and [Checker.CheckClaims].
 package identity
@@ -31,73 +30,74 @@ type Identity struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`
-	// Volumes are the ids of its etcd volumes by their names.
+	// Volumes are the IDs of the etcd volumes, by name.
 	Volumes map[string]string `json:"volumes,omitempty"`
-	// Network are the ids of its [repeatable] resources.
+	// Network has the IDs of the resources that AWS would create twice; see [duplicableKinds].
 	Network map[topology.Ref]string `json:"network,omitempty"`
 	// Created are the resources that Quorate has created and that AWS has not shown yet.
 	Created creation.Log `json:"created,omitempty"`
-	// Deleting says that the cluster is being deleted. What is gone then is no loss: it is created again if the author
-	// takes the deletion back.
+	// Deleting is set while the cluster is being deleted. Missing resources then do not count as lost, and are recreated if the
+	// deletion is reverted.
 	Deleting bool `json:"deleting,omitempty"`
-	// Recreated says that the author has given up or deleted an earlier cluster of this name, and that no volume was observed since.
-	// What the state store says of etcd is about the earlier one then.
+	// Recreated is set if an earlier cluster of this name was deleted or given up, and no volume has been observed since. The
+	// etcd files in the state store then belong to the earlier cluster.
 	Recreated bool `json:"recreated,omitempty"`
 }
 
-// repeatable are the kinds of which AWS would create a second one. All others have a name or a range that it keeps unique.
-var repeatable = []topology.Kind{
+// duplicableKinds are the kinds of which AWS would create a duplicate. All others have a name or a CIDR that AWS keeps unique.
+var duplicableKinds = []topology.Kind{
 	topology.KindDHCPOptions, topology.KindInternetGateway, topology.KindRouteTable, topology.KindElasticIP, topology.KindNATGateway,
 }
 
-// observe is the identity that AWS lists now.
-func observe(account string, c desired.Cluster, state actual.State) Identity {
-	h := Identity{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
+// observedIdentity returns the identity that an observation of AWS shows.
+func observedIdentity(account string, c desired.Cluster, state actual.State) Identity {
+	ident := Identity{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
 	for ref, r := range state.Topology.All() {
-		if slices.Contains(repeatable, ref.Kind) && topology.Owner(r) == topology.Owned {
-			h.Network[ref] = state.Bindings[ref]
+		if slices.Contains(duplicableKinds, ref.Kind) && topology.Owner(r) == topology.Owned {
+			ident.Network[ref] = state.Bindings[ref]
 		}
 	}
 	for _, v := range topology.Of[topology.VPC](state.Topology) {
-		h.VPC = state.Bindings[v.Ref()]
+		ident.VPC = state.Bindings[v.Ref()]
 	}
 	for _, v := range topology.Of[topology.Volume](state.Topology) {
-		h.Volumes[v.Name] = state.Bindings[v.Ref()]
+		ident.Volumes[v.Name] = state.Bindings[v.Ref()]
 	}
-	return h
+	return ident
 }
 
-// merge adds what was observed. A VPC or a volume that AWS no longer lists stays, so that the next reconcile misses it, too.
-func (h Identity) merge(observed Identity) Identity {
+// merge returns the identity updated with an observation. It keeps a VPC or volume that AWS no longer lists, so that the next
+// reconcile also notices the loss.
+func (ident Identity) merge(observed Identity) Identity {
 	volumes := map[string]string{}
-	maps.Copy(volumes, h.Volumes)
+	maps.Copy(volumes, ident.Volumes)
 	maps.Copy(volumes, observed.Volumes)
-	observed.VPC = cmp.Or(observed.VPC, h.VPC)
+	observed.VPC = cmp.Or(observed.VPC, ident.VPC)
 	observed.Volumes = volumes
-	observed.Recreated = h.Recreated && len(volumes) == 0
+	observed.Recreated = ident.Recreated && len(volumes) == 0
 	return observed
 }
 
-// unlisted are the ids of the volumes and the VPC that were not observed.
-func (h Identity) unlisted(observed Identity) []string {
+// unlistedIDs returns the IDs of the recorded volumes and VPC that were not observed.
+func (ident Identity) unlistedIDs(observed Identity) []string {
 	var ids []string
-	for _, name := range slices.Sorted(maps.Keys(h.Volumes)) {
+	for _, name := range slices.Sorted(maps.Keys(ident.Volumes)) {
 		if observed.Volumes[name] == "" {
-			ids = append(ids, h.Volumes[name])
+			ids = append(ids, ident.Volumes[name])
 		}
 	}
-	if h.VPC != "" && h.VPC != observed.VPC {
-		ids = append(ids, h.VPC)
+	if ident.VPC != "" && ident.VPC != observed.VPC {
+		ids = append(ids, ident.VPC)
 	}
 	return ids
 }
 
-// missing are the ids of the repeatable resources that are still wanted and that were not observed, by any name.
-func (h Identity) missing(want topology.Topology, observed topology.Bindings) []string {
+// missingNetworkIDs returns the IDs in Network that are still desired, but were not observed under any name.
+func (ident Identity) missingNetworkIDs(want topology.Topology, observed topology.Bindings) []string {
 	ids := []string{}
 	listed := slices.Collect(maps.Values(observed))
 	for ref := range want.All() {
-		if id := h.Network[ref]; id != "" && !slices.Contains(listed, id) {
+		if id := ident.Network[ref]; id != "" && !slices.Contains(listed, id) {
 			ids = append(ids, id)
 		}
 	}

@@ -17,11 +17,14 @@ import (
 // document is the name of the record in the cluster's folder of the state store.
 const document = "identity.json"
 
-// Save records the identity that a check found. It writes nothing if that is recorded already, or if the check refused
-// something. Manifests that may not proceed cannot give up a resource.
+// Save records the identity that a check found. It writes nothing if the identity is unchanged, or if the check refused
+// something. A deletion or an accepted loss is recorded only if the plan proceeds.
 func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceeds bool) error {
 	givesUp := c.Policy.Deletion || len(r.GivenUp) > 0
-	if r.known == nil || len(r.Refused) > 0 || givesUp && !proceeds {
+	if r.known == nil || len(r.Refused) > 0 {
+		return nil
+	}
+	if givesUp && !proceeds {
 		return nil
 	}
 	if r.known.stored != nil && cmp.Equal(*r.known.stored, r.Identity, cmpopts.EquateEmpty()) {
@@ -37,7 +40,7 @@ func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceed
 	})
 }
 
-// PruneCreated carries over the recorded creations that an observation which started at now does not show.
+// PruneCreated copies into the result the recorded creations that AWS does not show yet. now is when the observation started.
 func (r *Result) PruneCreated(shown topology.Topology, now time.Time) {
 	if r.known != nil && r.known.stored != nil {
 		r.Identity.Created = r.known.stored.Created.Prune(shown, now)
@@ -59,13 +62,13 @@ func (k *Checker) SaveCreated(ctx context.Context, c desired.Cluster, changes cr
 // A record is what earlier reconciles knew of a cluster.
 type record struct {
 	Identity
-	// stored is nil if the state store has no record. Identity is then the audit log's, or empty, and has no volumes.
+	// stored is nil if the state store has no record. Identity then comes from the audit log or is empty, and has no volumes.
 	stored *Identity
 }
 
-// load reads the record. If there is none and AWS lists no VPC either, the bucket may be another account's, too: then
-// only the audit log can tell.
-func (k *Checker) load(ctx context.Context, c desired.Cluster, observed Identity) (r record, err error) {
+// loadRecord reads the cluster's record. If there is none and AWS lists no VPC either, the bucket may also belong to another
+// account. It then falls back to the audit log.
+func (k *Checker) loadRecord(ctx context.Context, c desired.Cluster, observed Identity) (r record, err error) {
 	stored, found, err := k.readDocument(ctx, c)
 	switch {
 	case err != nil:
@@ -91,18 +94,18 @@ func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored I
 	return state.Get[Identity](ctx, store, document)
 }
 
-// Prefetch reads the account and the cluster's record. It returns a checker that uses them, for one [Checker.Check] of that
-// cluster, which also reports the errors.
+// Prefetch reads the account ID and the cluster's record. It returns a checker that uses them for one [Checker.Check] of that
+// cluster. That call reports any read errors.
 func (k *Checker) Prefetch(ctx context.Context, c desired.Cluster) *Checker {
-	ahead := *k
+	cached := *k
 	_ = awsapi.Together(func() error { // after a panic, Check reads again
 		account, err := k.Account(ctx)
-		ahead.Account = func(context.Context) (string, error) { return account, err }
+		cached.Account = func(context.Context) (string, error) { return account, err }
 		return nil
 	}, func() error {
 		stored, found, err := k.readDocument(ctx, c)
-		ahead.prefetched = func() (Identity, bool, error) { return stored, found, err }
+		cached.prefetched = func() (Identity, bool, error) { return stored, found, err }
 		return nil
 	})
-	return &ahead
+	return &cached
 }

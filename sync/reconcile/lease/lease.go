@@ -1,12 +1,11 @@
-// Package lease answers: who may change this cluster now?
+// Package lease ensures that only one process changes a cluster at a time.
 //
-// A lease is one small object that every process that could change the cluster can see, wherever it runs. [Take] writes
-// its holder's name into it, on the condition that no other process has written meanwhile, and renews it until
-// [Lease.Release]. A process that finds it unchanged for its whole time, by its own clock, may take it over; so no
-// clocks are compared. The holder stops well before that moment: [Lease.Guard] and [Lease.Until] stand before every
-// call that changes something.
+// A lease is a small object that every such process can read and write. [Take] claims it with a conditional write, and renews it
+// until [Lease.Release]. A process may take over a lease that it has seen unchanged for the whole lease duration. It measures
+// that with its own clock, so clocks are never compared. The holder stops writing well before then: every mutating call must go
+// through [Lease.Guard] and end by [Lease.Until].
 //
-// Start with [Take]; record.go has what the object says. Where the object is stored is for the caller to know.
+// Start with [Take]. record.go defines the object's content. The caller decides where the object is stored.
 package lease
 
 import (
@@ -20,157 +19,167 @@ import (
 	"time"
 )
 
-// Time is how long a lease holds without being renewed.
+// Time is the default lease duration: how long a lease stays valid without being renewed.
 const Time = 20 * time.Second
 
-// The parts of a lease's time.
+// These constants derive intervals from the lease duration.
 const (
-	// settling is how long before its end the holder stops, so that the next holder sees all that was done:
-	// AWS's reads lag behind its writes for seconds, and what was made a moment ago would otherwise be made again.
-	// It is 2/5: 8 s.
-	settlingOf5 = 2
-	// renewals are how often it is renewed in its time, and checks how often one is checked that is waited for.
-	renewals, checks = 4, 8
-	// retries are how often in its time a renewal that failed is tried again.
-	retries = 20
+	// settleFifths is how long before expiry the holder stops writing, in fifths of the duration (8 s by default). AWS reads lag
+	// behind writes by seconds, so the next holder could otherwise create a new resource a second time.
+	settleFifths = 2
+	// renewalsPerDuration is how often the holder renews the lease.
+	renewalsPerDuration = 4
+	// pollsPerDuration is how often a waiting process reads the lease.
+	pollsPerDuration = 8
+	// retriesPerDuration is how often a failed renewal is retried.
+	retriesPerDuration = 20
 )
 
-// ErrHeld says that another process is changing the cluster.
+// ErrHeld means that another process is changing the cluster.
 var ErrHeld = errors.New("another process is changing this cluster")
 
-// An Object is where a lease is written. Its tags tell each state of it from all others.
+// An Object stores a lease. A tag, such as an S3 ETag, identifies one version of the object.
 type Object interface {
-	// Read gives [fs.ErrNotExist] if there is none.
+	// Read returns the content and its tag, or [fs.ErrNotExist] if the object does not exist.
 	Read(ctx context.Context) (data []byte, tag string, err error)
-	// Write replaces the state that has the tag, or makes the object if that is empty; [fs.ErrExist] if there is
-	// another state by now.
+	// Write replaces the version with the given tag, or creates the object if tag is empty. It returns [fs.ErrExist] if the
+	// object has changed in the meantime.
 	Write(ctx context.Context, data []byte, tag string) (newTag string, err error)
 }
 
-// A Claim says who wants a lease, and for what.
+// A Claim is a request for a lease.
 type Claim struct {
-	// Of is what is leased: a cluster, by its name.
+	// Of names what is leased, such as a cluster. It is used in error messages.
 	Of     string
 	Holder Holder
-	// Commit is the one that is to be applied, and Source is what its service follows. A claim without either keeps the last one.
+	// Commit is the commit to apply, and Source is the Git source that the service follows. An empty field keeps the previous
+	// holder's value.
 	Commit, Source string
-	// Under, if set, is a lease without which this one counts for nothing: that of the leader among several
-	// services. A service that has taken that one over may have this one at once.
+	// Under, if set, is the parent lease: that of the leader among several replicas. This lease is valid only while the parent
+	// is. A replica that has taken over the parent may take this lease immediately.
 	Under *Lease
-	// Time is how long it holds unrenewed; zero means [Time]. Only simulated regions, where time runs faster, take less.
+	// Time is the lease duration. Zero means [Time]. Only simulations, in which time runs faster, use a shorter one.
 	Time time.Duration
 	Now  func() time.Time // nil means time.Now
-	// Admit, if set, is asked what the last holder wrote before it is overwritten. After an error the lease stays as it is.
+	// Admit, if set, is called with the previous record before that is overwritten. If it returns an error, the lease is not
+	// taken.
 	Admit func(ctx context.Context, before Record) error
-	// Waits, if set, hears whose lease is waited for, and when that ends unless it is renewed; again and again meanwhile.
+	// Waits, if set, is called repeatedly while Take waits, with the current record and the time at which it expires unless
+	// renewed.
 	Waits func(held Record, end time.Time)
 }
 
 // A Lease is the right to change one cluster. Its methods may be called from many goroutines.
 type Lease struct {
-	claim  Claim
-	at     Object
-	id     string
-	before Record
-	end    context.CancelFunc
-	ended  chan struct{} // closed when renewal has stopped
-	lost   chan struct{} // closed when another process has it
+	claim       Claim
+	object      Object
+	id          string
+	before      Record
+	stopRenewal context.CancelFunc
+	renewalDone chan struct{} // closed when renewal has stopped
+	lost        chan struct{} // closed when another process has it
 
-	writing sync.Mutex // one write at a time; guards count
+	writeMu sync.Mutex // serializes writes, and guards count
 	count   int
 
 	mu     sync.Mutex
 	record Record
 	tag    string
-	// sent is when the last write was sent that is known to have arrived: from then on its time runs.
-	sent time.Time
-	// settled is when all is visible that an earlier holder did, and acted when this one made its last call.
-	settled, acted time.Time
-	// doubt is why the last renewal failed, and gone why the lease is ours no more.
-	doubt, gone error
+	// lastWrite is when the last successful write was sent. The lease duration counts from then.
+	lastWrite time.Time
+	// settledAt is when all writes of the previous holder are visible in AWS. lastCall is when this holder made its last call.
+	settledAt, lastCall time.Time
+	// renewErr is the error of the last renewal. endErr is set once the lease is lost or released.
+	renewErr, endErr error
 }
 
-// Take takes a free lease. If others have it, it waits until they renew it, which is [ErrHeld], or have not
-// done so for its whole time: then it is ours. So it does also if the holder is known to be dead, such as this process in
-// an earlier life: a call that it sent may still be on its way to AWS.
-func Take(ctx context.Context, at Object, c Claim) (*Lease, error) {
+// Take acquires the lease, and renews it in the background. If another process has it, Take waits until that process renews it,
+// and then returns [ErrHeld], or until it expires. Take also waits if the holder is known to be dead, such as an earlier run of
+// this process, because a call from that holder may still be on its way to AWS.
+func Take(ctx context.Context, object Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
 	c.Time = cmp.Or(c.Time, Time)
-	l := &Lease{claim: c, at: at, id: rand.Text(), ended: make(chan struct{}), lost: make(chan struct{})}
+	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
 	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
 	if c.Under != nil {
 		l.record.Under = c.Under.ID()
 	}
-	if err := l.take(ctx); err != nil {
+	if err := l.acquire(ctx); err != nil {
 		return nil, err
 	}
-	renewing, end := context.WithCancel(context.WithoutCancel(ctx))
-	l.end = end
-	go l.keep(renewing)
+	renewing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	l.stopRenewal = cancel
+	go l.renewLoop(renewing)
 	return l, nil
 }
 
-func (l *Lease) take(ctx context.Context) error {
-	var seen string
-	var since time.Time
+// acquire polls the lease until it can be taken, or until its holder renews it.
+func (l *Lease) acquire(ctx context.Context) error {
+	var lastTag string
+	var unchangedSince time.Time
 	for {
-		there, tag, err := observe(ctx, l.at)
+		current, tag, err := readRecord(ctx, l.object)
 		if err != nil {
 			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Of, err)
 		}
 		now := l.claim.Now()
-		renewed := tag != seen && !since.IsZero()
-		if tag != seen || since.IsZero() {
-			seen = tag
-			since = now
+		renewed := tag != lastTag && !unchangedSince.IsZero()
+		if tag != lastTag || unchangedSince.IsZero() {
+			lastTag = tag
+			unchangedSince = now
 		}
 		switch {
-		case there.Free, l.inherits(there), now.Sub(since) >= there.time():
-			err := l.follow(ctx, there, tag)
-			if _, lost := errors.AsType[*HeldError](err); !lost {
+		case current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince) >= current.duration():
+			err := l.takeOver(ctx, current, tag)
+			if _, lostRace := errors.AsType[*HeldError](err); !lostRace {
 				return err
-			} // another process was quicker
+			}
+			// Another process was faster. Keep polling.
 		case renewed:
-			return held(there)
+			return newHeldError(current)
 		default:
 			if l.claim.Waits != nil {
-				l.claim.Waits(there, since.Add(there.time()))
+				l.claim.Waits(current, unchangedSince.Add(current.duration()))
 			}
-			if err := wait(ctx, min(there.time()/checks, there.time()-now.Sub(since))); err != nil {
+			if err := sleep(ctx, min(current.duration()/pollsPerDuration, current.duration()-now.Sub(unchangedSince))); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// follow writes our name in the place of what is there.
-func (l *Lease) follow(ctx context.Context, there Record, tag string) error {
+// takeOver replaces the previous holder's record with ours. It also computes how long to wait for that holder's writes to settle.
+func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error {
 	if l.claim.Admit != nil {
-		if err := l.claim.Admit(ctx, there); err != nil {
+		if err := l.claim.Admit(ctx, previous); err != nil {
 			return err
 		}
 	}
-	l.before = there
+	l.before = previous
 	l.tag = tag
-	l.record.Commit = cmp.Or(l.claim.Commit, there.Commit)
-	l.record.Source = cmp.Or(l.claim.Source, there.Source)
-	if there.Free && !there.Settled { // the next holder must wait for those calls too, even if this one makes none
-		l.acted = there.Renewed.Add(time.Second / 2) // it is rounded, and only of use if the clock was ours
-		if there.Holder != l.claim.Holder {
-			l.acted, l.settled = l.claim.Now(), l.claim.Now().Add(l.settling())
+	l.record.Commit = cmp.Or(l.claim.Commit, previous.Commit)
+	l.record.Source = cmp.Or(l.claim.Source, previous.Source)
+	// The previous holder released the lease before its calls had settled. Carry their time over, so that the next holder also waits
+	// for them even if this one makes no calls.
+	if previous.Free && !previous.Settled {
+		l.lastCall = previous.Renewed.Add(time.Second / 2) // Renewed is rounded to seconds, and only valid if it is from our clock
+		if previous.Holder != l.claim.Holder {
+			l.lastCall = l.claim.Now()
+			l.settledAt = l.claim.Now().Add(l.settleDuration())
 		}
 	}
-	// Its leader may have ended in peace, a moment after its last call. If that leader's lease expired, all has settled.
-	if l.inherits(there) && (!there.Free || !l.claim.Under.before.Free) {
-		l.settled = l.claim.Under.settled
-		l.acted = l.settled.Add(-l.settling())
+	// The previous leader may have released the parent lease right after its last call, so wait as long as the parent does. If
+	// that lease expired instead, all calls have settled.
+	if l.isFromPreviousLeader(previous) && (!previous.Free || !l.claim.Under.before.Free) {
+		l.settledAt = l.claim.Under.settledAt
+		l.lastCall = l.settledAt.Add(-l.settleDuration())
 	}
-	return l.write(ctx, l.claim.Time/renewals, func(*Record) {})
+	return l.write(ctx, l.claim.Time/renewalsPerDuration, func(*Record) {})
 }
 
-func wait(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
@@ -179,42 +188,42 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// inherits reports that the holder's leader is no more, since ours has taken its place.
-func (l *Lease) inherits(there Record) bool {
-	return l.claim.Under != nil && there.Under != "" && there.Under == l.claim.Under.before.ID
+// isFromPreviousLeader reports whether the record was written under the parent lease that our leader has since taken over.
+func (l *Lease) isFromPreviousLeader(r Record) bool {
+	return l.claim.Under != nil && r.Under != "" && r.Under == l.claim.Under.before.ID
 }
 
-// keep renews the lease until it is given back or lost.
-func (l *Lease) keep(ctx context.Context) {
-	defer close(l.ended)
-	for pause := l.claim.Time / renewals; ; {
-		if wait(ctx, pause) != nil {
+// renewLoop renews the lease until it is released or lost.
+func (l *Lease) renewLoop(ctx context.Context) {
+	defer close(l.renewalDone)
+	for pause := l.claim.Time / renewalsPerDuration; ; {
+		if sleep(ctx, pause) != nil {
 			return
 		}
-		pause = l.claim.Time / renewals
-		err := l.write(ctx, l.claim.Time/checks, func(*Record) {})
+		pause = l.claim.Time / renewalsPerDuration
+		err := l.write(ctx, l.claim.Time/pollsPerDuration, func(*Record) {})
 		l.mu.Lock()
-		l.doubt = err
+		l.renewErr = err
 		if errors.Is(err, ErrHeld) {
-			l.gone = err
+			l.endErr = err
 			close(l.lost)
 		}
-		gone := l.gone != nil
+		ended := l.endErr != nil
 		l.mu.Unlock()
-		if gone {
+		if ended {
 			return
 		}
 		if err != nil {
-			pause = l.claim.Time / retries
+			pause = l.claim.Time / retriesPerDuration
 		}
 	}
 }
 
-// write writes the next state of the record. That of which no answer came may have arrived or not: each has its own
-// number, by which it is told.
+// write applies change to the record, and writes it conditionally. A write that got no response may still have arrived. Each
+// write therefore has its own Count, which shows after a conflict whether it was this write, an earlier one or another process's.
 func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Record)) error {
-	l.writing.Lock()
-	defer l.writing.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
@@ -224,23 +233,24 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 		l.mu.Unlock()
 		l.count++
 		sent := l.claim.Now()
-		next.Count, next.Renewed = l.count, sent.UTC().Round(time.Second)
+		next.Count = l.count
+		next.Renewed = sent.UTC().Round(time.Second)
 		change(&next)
-		tag, err := l.at.Write(ctx, next.text(), tag)
+		tag, err := l.object.Write(ctx, next.marshal(), tag)
 		if errors.Is(err, fs.ErrExist) {
-			there, now, readErr := observe(ctx, l.at)
+			current, currentTag, readErr := readRecord(ctx, l.object)
 			switch {
 			case readErr != nil:
 				return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Of, readErr)
-			case there.ID != next.ID:
-				return held(there)
-			case there.Count != next.Count: // an earlier one arrived
+			case current.ID != next.ID:
+				return newHeldError(current)
+			case current.Count != next.Count: // an earlier write of ours arrived; retry with its tag
 				l.mu.Lock()
-				l.tag = now
+				l.tag = currentTag
 				l.mu.Unlock()
 				continue
 			}
-			tag = now
+			tag = currentTag
 			err = nil
 		}
 		if err != nil {
@@ -248,42 +258,43 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		next.Commit = l.record.Commit // For may have been called meanwhile
+		next.Commit = l.record.Commit // the commit may have been set during the write
 		l.record = next
 		l.tag = tag
-		l.sent = sent
+		l.lastWrite = sent
 		return nil
 	}
 }
 
-func (l *Lease) settling() time.Duration { return l.claim.Time * settlingOf5 / 5 }
+// settleDuration returns how long AWS may take to show a write.
+func (l *Lease) settleDuration() time.Duration { return l.claim.Time * settleFifths / 5 }
 
-// left is for how long calls may still be made. Both clocks of the computer are asked, since one of them stands still
-// while the computer sleeps. The caller holds the lock.
-func (l *Lease) left() time.Duration {
+// remaining returns for how much longer mutating calls may be made. It checks both the monotonic clock and the wall clock,
+// because the monotonic clock stops while the host sleeps. The caller must hold l.mu.
+func (l *Lease) remaining() time.Duration {
 	now := l.claim.Now()
-	passed := max(now.Sub(l.sent), now.Round(0).Sub(l.sent.Round(0)))
-	return l.claim.Time - l.settling() - passed
+	elapsed := max(now.Sub(l.lastWrite), now.Round(0).Sub(l.lastWrite.Round(0)))
+	return l.claim.Time - l.settleDuration() - elapsed
 }
 
-// Until is when the calls that go out now must have ended; it is over if the lease is lost.
+// Until returns the deadline for calls that start now. It is in the past if the lease or its parent is lost.
 func (l *Lease) Until() time.Time {
 	l.mu.Lock()
-	until := time.Now().Add(l.left())
-	if l.gone != nil {
+	until := time.Now().Add(l.remaining())
+	if l.endErr != nil {
 		until = time.Time{}
 	}
 	l.mu.Unlock()
 	if l.claim.Under != nil {
-		if above := l.claim.Under.Until(); above.Before(until) {
-			return above
+		if parent := l.claim.Under.Until(); parent.Before(until) {
+			return parent
 		}
 	}
 	return until
 }
 
-// Guard refuses an operation if the lease is no longer ours, or could not be renewed in time, so that another process
-// may have it. It notes the time of the call for the next holder.
+// Guard returns an error if the operation must not be sent, because the lease is lost or was not renewed in time. Otherwise it
+// records the time of the call, so that the next holder can wait for it to settle.
 func (l *Lease) Guard(ctx context.Context, operation string) error {
 	if l.claim.Under != nil {
 		if err := l.claim.Under.Guard(ctx, operation); err != nil {
@@ -293,45 +304,45 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.gone != nil:
-		return fmt.Errorf("%s was not sent, because the lease of %s is lost: %w", operation, l.claim.Of, l.gone)
-	case l.left() <= 0 && l.doubt != nil:
-		return fmt.Errorf("%s was not sent, because the lease of %s could not be renewed: %w", operation, l.claim.Of, l.doubt)
-	case l.left() <= 0:
+	case l.endErr != nil:
+		return fmt.Errorf("%s was not sent, because the lease of %s is lost: %w", operation, l.claim.Of, l.endErr)
+	case l.remaining() <= 0 && l.renewErr != nil:
+		return fmt.Errorf("%s was not sent, because the lease of %s could not be renewed: %w", operation, l.claim.Of, l.renewErr)
+	case l.remaining() <= 0:
 		return fmt.Errorf("%s was not sent, because the lease of %s was not renewed in time", operation, l.claim.Of)
 	}
-	l.acted = l.claim.Now()
+	l.lastCall = l.claim.Now()
 	return nil
 }
 
-// Settle waits until everything is visible that an earlier holder has done.
+// Settle waits until all writes of the previous holder are visible in AWS.
 func (l *Lease) Settle(ctx context.Context) error {
-	return wait(ctx, l.settled.Sub(l.claim.Now()))
+	return sleep(ctx, l.settledAt.Sub(l.claim.Now()))
 }
 
-// Sure waits until it is known whether the lease is still ours, after the process was stopped or the computer slept. It
-// returns at once if the lease was renewed in time, and when a renewal has failed.
+// Sure waits until it is known whether the lease is still held, after the process was suspended or the host slept. It returns
+// immediately if the lease was renewed in time, or if a renewal has failed.
 func (l *Lease) Sure(ctx context.Context) {
 	for {
 		l.mu.Lock()
-		known := l.left() > 0 || l.doubt != nil || l.gone != nil
+		known := l.remaining() > 0 || l.renewErr != nil || l.endErr != nil
 		l.mu.Unlock()
-		if known || wait(ctx, l.claim.Time/100) != nil {
+		if known || sleep(ctx, l.claim.Time/100) != nil {
 			return
 		}
 	}
 }
 
-// Lost is closed when another process has the lease. A lease that only could not be renewed may still be ours.
+// Lost returns a channel that is closed when another process has taken the lease. A failed renewal alone does not close it.
 func (l *Lease) Lost() <-chan struct{} { return l.lost }
 
-// ID tells this holding of the lease from all others.
+// ID returns the unique ID of this acquisition of the lease.
 func (l *Lease) ID() string { return l.id }
 
-// Before is what the lease said before it was ours.
+// Before returns the record that was replaced when the lease was taken.
 func (l *Lease) Before() Record { return l.before }
 
-// For says which commit the lease is held for from now on. It is written with the next renewal.
+// For sets the commit that the lease is held for. It is written with the next renewal.
 func (l *Lease) For(commit string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -340,23 +351,24 @@ func (l *Lease) For(commit string) {
 
 var errReleased = errors.New("it was released")
 
-// Release gives the lease back, so that the next holder need not wait for its end.
+// Release stops the renewal and marks the lease as free, so that the next holder need not wait for it to expire. It does nothing
+// if the lease is already lost or released.
 func (l *Lease) Release(ctx context.Context) error {
-	l.end()
-	<-l.ended
+	l.stopRenewal()
+	<-l.renewalDone
 	l.mu.Lock()
-	gone := l.gone
-	settled := l.acted.IsZero() || l.claim.Now().Sub(l.acted) >= l.settling()
-	if gone == nil {
-		l.gone = errReleased
+	endErr := l.endErr
+	settled := l.lastCall.IsZero() || l.claim.Now().Sub(l.lastCall) >= l.settleDuration()
+	if endErr == nil {
+		l.endErr = errReleased
 	}
 	l.mu.Unlock()
-	if gone != nil {
-		return nil //nolint:nilerr // there is nothing to give back
+	if endErr != nil {
+		return nil //nolint:nilerr // the lease is already lost or released
 	}
-	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewals, func(p *Record) {
-		p.Free = true
-		p.Settled = settled
+	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewalsPerDuration, func(r *Record) {
+		r.Free = true
+		r.Settled = settled
 	})
 	if errors.Is(err, ErrHeld) {
 		return nil

@@ -93,8 +93,8 @@ func release(t *testing.T, l *Lease) {
 
 // die ends what the process does by itself, as kill -9 and SIGSTOP do.
 func (l *Lease) die() {
-	l.end()
-	<-l.ended
+	l.stopRenewal()
+	<-l.renewalDone
 }
 
 // inTime runs a test in time that passes when nothing else is left to do.
@@ -116,7 +116,7 @@ func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
 			if err := first.Guard(t.Context(), "CreateVpc"); err != nil {
 				t.Fatalf("the holder is stopped: %v", err)
 			}
-			if left := time.Until(first.Until()); left < Time-first.settling()-Time/renewals || left > Time-first.settling() {
+			if left := time.Until(first.Until()); left < Time-first.settleDuration()-Time/renewalsPerDuration || left > Time-first.settleDuration() {
 				t.Fatalf("a call has %s", left)
 			}
 		}
@@ -150,7 +150,7 @@ func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.
 				if late := c.Now().Sub(end); late < 0 || late > time.Second {
 					t.Errorf("it was to wait until %s, and did %s longer", end, late)
 				}
-				if waited := time.Since(last); waited < dead.settling() || waited > dead.settling()+time.Second {
+				if waited := time.Since(last); waited < dead.settleDuration() || waited > dead.settleDuration()+time.Second {
 					t.Errorf("it was taken over %s after its last call could end", waited)
 				}
 				if err := dead.Guard(t.Context(), "CreateVpc"); err == nil || dead.Until().After(time.Now()) {
@@ -193,7 +193,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 		first := take(t, at, by(1, 0))
 		at.mu.Lock() // whoever follows does so in one moment, while the first cannot be heard
 		second := Record{ID: "second", Holder: by(2, 0).Holder, Seconds: 20}
-		at.data = second.text()
+		at.data = second.marshal()
 		at.writes++
 		at.mu.Unlock()
 		<-first.Lost()
@@ -270,7 +270,7 @@ func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
 		release(t, one.Under)
 		two.Under = take(t, lead, by(2, 0))
 		heir := take(t, at, two)
-		if err := heir.Settle(t.Context()); err != nil || time.Since(began) != heir.settling() {
+		if err := heir.Settle(t.Context()); err != nil || time.Since(began) != heir.settleDuration() {
 			t.Errorf("it goes on after %s: %v", time.Since(began), err)
 		}
 		release(t, heir)
@@ -302,7 +302,7 @@ func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 		}
 		release(t, l)
 		l = take(t, at, by(2, 0))
-		if waited := settle(l); waited != l.settling() {
+		if waited := settle(l); waited != l.settleDuration() {
 			t.Errorf("another one waits %s", waited)
 		}
 		release(t, l) // without having done anything
@@ -349,7 +349,7 @@ func TestAComputerThatSleptAsksBeforeItGoesOn(t *testing.T) {
 		if err := l.Guard(t.Context(), "CreateVpc"); err == nil || l.Until().After(time.Now()) {
 			t.Error("a call goes out after an hour without a renewal")
 		}
-		time.Sleep(Time / renewals)
+		time.Sleep(Time / renewalsPerDuration)
 		synctest.Wait() // the renewal is due at the same moment
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Errorf("it does not go on although nobody has followed: %v", err)

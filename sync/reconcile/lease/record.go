@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// Holder is who holds a lease, for messages and so that a process recognises its own.
+// Holder identifies the process that holds a lease. It is used in messages, and lets a process recognize its own lease.
 type Holder struct {
-	// Service is what it does, as "quorate run".
+	// Service is the command that the process runs, such as "quorate run".
 	Service string `json:"service"`
 	Host    string `json:"host"`
 	Process int    `json:"process"`
-	// Web and Webhooks are the addresses at which a leader can be asked by the others; empty if it cannot.
+	// Web and Webhooks are the addresses at which other replicas can reach a leader. They are empty if it does not listen.
 	Web      string `json:"web,omitempty"`
 	Webhooks string `json:"webhooks,omitempty"`
-	// Secret is the secret by which a leader knows the others. Only those who may read the state store have it.
+	// Secret authenticates other replicas to a leader. Only those who can read the state store know it.
 	Secret string `json:"secret,omitempty"`
 }
 
@@ -26,72 +26,73 @@ func (h Holder) String() string {
 	return fmt.Sprintf("%s on %s (process %d)", h.Service, h.Host, h.Process)
 }
 
-// Record is what a lease says. Its times are by the holder's clock, and only for display.
+// Record is the stored content of a lease. Its times come from the holder's clock, and play no part in expiry.
 type Record struct {
-	// ID is of one holding; Count goes up with each write.
+	// ID identifies one acquisition of the lease. Count increases with each write.
 	ID      string    `json:"id"`
 	Count   int       `json:"count"`
 	Holder  Holder    `json:"holder"`
 	Commit  string    `json:"commit,omitempty"`
 	Since   time.Time `json:"since"`
 	Renewed time.Time `json:"renewed"`
-	// Source is what the service follows that had the lease last.
+	// Source is the Git source of the service that last had the lease.
 	Source string `json:"source,omitempty"`
-	// Seconds is for how long it holds when it is not renewed.
+	// Seconds is the lease duration.
 	Seconds float64 `json:"seconds"`
-	// Under is the ID of the lease without which this one counts for nothing.
+	// Under is the ID of the parent lease; see [Claim.Under].
 	Under string `json:"parent,omitempty"`
-	// Free says that it was given back, and Settled that everything was visible then that the holder had done.
+	// Free is set if the lease was released. Settled is set if all of the holder's writes were visible in AWS by then.
 	Free    bool `json:"released,omitempty"`
 	Settled bool `json:"settled,omitempty"`
 }
 
-// String says who has held the lease since when, and for what.
-func (p Record) String() string {
-	if p.ID == "" {
+// String says who has held the lease since when, and for which commit.
+func (r Record) String() string {
+	if r.ID == "" {
 		return "its lease was removed"
 	}
-	text := fmt.Sprintf("%s holds the lease since %s", p.Holder, p.Since.Format(time.RFC3339))
-	if p.Commit != "" {
-		text += fmt.Sprintf(", for commit %.10s", p.Commit)
+	text := fmt.Sprintf("%s holds the lease since %s", r.Holder, r.Since.Format(time.RFC3339))
+	if r.Commit != "" {
+		text += fmt.Sprintf(", for commit %.10s", r.Commit)
 	}
 	return text
 }
 
-func (p Record) time() time.Duration { return time.Duration(p.Seconds * float64(time.Second)) }
+func (r Record) duration() time.Duration { return time.Duration(r.Seconds * float64(time.Second)) }
 
-func (p Record) text() []byte {
-	data, _ := json.MarshalIndent(p, "", "  ") // it has no field that could fail
+func (r Record) marshal() []byte {
+	data, _ := json.MarshalIndent(r, "", "  ") // it has no field that could fail
 	return append(data, '\n')
 }
 
-// A HeldError is [ErrHeld] with what the lease says.
+// A HeldError is [ErrHeld] with the record of the current holder.
 type HeldError struct{ Record Record }
 
 func (e *HeldError) Error() string { return ErrHeld.Error() + ": " + e.Record.String() }
 
-// Is makes it [ErrHeld].
+// Is makes [errors.Is] match [ErrHeld].
 func (e *HeldError) Is(target error) bool { return target == ErrHeld }
 
-func held(p Record) error { return &HeldError{p} }
+func newHeldError(r Record) error { return &HeldError{r} }
 
-// Observe reads a lease, and leaves it alone. One that was never taken is free.
-func Observe(ctx context.Context, at Object) (Record, error) {
-	p, _, err := observe(ctx, at)
-	return p, err
+// Observe reads a lease without changing it. A lease that was never taken is reported as free.
+func Observe(ctx context.Context, object Object) (Record, error) {
+	r, _, err := readRecord(ctx, object)
+	return r, err
 }
 
-func observe(ctx context.Context, at Object) (Record, string, error) {
-	data, tag, err := at.Read(ctx)
+// readRecord returns the lease's record and its tag. A missing object yields a free record and an empty tag.
+func readRecord(ctx context.Context, object Object) (Record, string, error) {
+	data, tag, err := object.Read(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Record{Free: true, Settled: true}, "", nil
 	}
 	if err != nil {
 		return Record{}, "", err
 	}
-	p := Record{Seconds: Time.Seconds()}
-	if err := json.Unmarshal(data, &p); err != nil {
+	r := Record{Seconds: Time.Seconds()}
+	if err := json.Unmarshal(data, &r); err != nil {
 		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
 	}
-	return p, tag, nil
+	return r, tag, nil
 }

@@ -13,28 +13,27 @@ import (
 	"strings"
 )
 
-// Ref is where the trail is kept: beside the notes that hold the statuses, in the same ref, so that
-// one fetch brings both and one push moves both.
+// Ref is the Git ref of the audit trail. The notes with commit statuses are in the same ref, so that one fetch or push
+// covers both.
 //
-//	audit/records/ha.example.com/00000/012.json   the 12th record, written once and never again
-//	audit/last.json                               which record was written last, of any cluster
+//	audit/records/ha.example.com/00000/012.json   the 12th record, which is never rewritten
+//	audit/last.json                               a link to the newest record of any cluster
 //	the note of a commit                          "audit: ha.example.com record 12 sha256:5f2a…"
 //
-// The records are files and no notes: a note is one text per commit, which would grow without bound
-// while a commit stands and be in the way of who reads statuses with git log. Git keeps files beside
-// notes, and no two writers ever write the same file.
+// Records are files, not notes. A commit has only one note, which would grow without limit while that commit is the head,
+// and would clutter the statuses in git log. Git preserves other files in a notes tree, and no two writers write the same record.
 const Ref = "refs/notes/quorate"
 
 const (
-	// Root is the folder of the trail, in which files are only ever added; but for last.json.
-	Root    = "audit"
-	records = Root + "/records"
-	last    = Root + "/last.json"
-	// perFolder bounds the listing that an additional record rewrites.
-	perFolder = 1000
+	// Root is the directory of the trail. Files in it are only ever added, except for last.json.
+	Root       = "audit"
+	recordsDir = Root + "/records"
+	lastFile   = Root + "/last.json"
+	// recordsPerFolder limits the size of the Git tree object that each new record rewrites.
+	recordsPerFolder = 1000
 )
 
-// A Tree is the notes ref as it is being changed; gitrepo.Notes is one.
+// A Tree is read and write access to the notes ref during one update. gitrepo.Notes implements it.
 type Tree interface {
 	Names(dir string) ([]string, error)
 	Read(path string) ([]byte, error)
@@ -43,63 +42,66 @@ type Tree interface {
 }
 
 func recordPath(cluster string, sequence int) string {
-	return fmt.Sprintf("%s/%s/%05d/%03d.json", records, cluster, sequence/perFolder, sequence%perFolder)
+	return fmt.Sprintf("%s/%s/%05d/%03d.json", recordsDir, cluster, sequence/recordsPerFolder, sequence%recordsPerFolder)
 }
 
-var recordName = regexp.MustCompile(`^` + records + `/([^/]+)/(\d{5,})/(\d{3})\.json$`)
+var recordPathPattern = regexp.MustCompile(`^` + recordsDir + `/([^/]+)/(\d{5,})/(\d{3})\.json$`)
 
-// place is the cluster and the sequence number that a path stands for.
-func place(name string) (cluster string, sequence int, ok bool) {
-	m := recordName.FindStringSubmatch(name)
+// parseRecordPath is the inverse of [recordPath]. ok is false for a path that recordPath would not return.
+func parseRecordPath(name string) (cluster string, sequence int, ok bool) {
+	m := recordPathPattern.FindStringSubmatch(name)
 	if m == nil {
 		return "", 0, false
 	}
 	folder, err := strconv.Atoi(m[2])
-	n, _ := strconv.Atoi(m[3]) // three digits
-	return m[1], folder*perFolder + n, err == nil && name == recordPath(m[1], folder*perFolder+n)
+	offset, _ := strconv.Atoi(m[3]) // three digits always parse
+	cluster = m[1]
+	sequence = folder*recordsPerFolder + offset
+	return cluster, sequence, err == nil && name == recordPath(cluster, sequence)
 }
 
-var clusterName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
+var clusterNamePattern = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`)
 
-// written is a record with the hash of its text.
-type written struct {
+// hashedRecord is a stored record with the SHA-256 of its JSON.
+type hashedRecord struct {
 	Record
 	SHA256 string
 }
 
-func (w written) link() *Link { return &Link{w.Cluster, w.Sequence, w.SHA256} }
+func (w hashedRecord) link() *Link { return &Link{w.Cluster, w.Sequence, w.SHA256} }
 
-// head is the newest record of a cluster; zero if it has none.
-func head(t Tree, cluster string) (written, error) {
-	dir := path.Join(records, cluster)
-	for range 2 {
+// readLatestRecord returns the cluster's record with the highest sequence number, or a zero record if there is none.
+func readLatestRecord(t Tree, cluster string) (hashedRecord, error) {
+	dir := path.Join(recordsDir, cluster)
+	for range 2 { // first the highest folder, then the highest file in it
 		names, err := t.Names(dir)
 		if err != nil || len(names) == 0 {
-			return written{}, err
+			return hashedRecord{}, err
 		}
-		longest := slices.MaxFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) })
-		dir = path.Join(dir, longest)
+		highest := slices.MaxFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b)) })
+		dir = path.Join(dir, highest)
 	}
 	return readRecord(t, dir)
 }
 
-func readRecord(t Tree, name string) (written, error) {
+// readRecord reads the record at a path. For a damaged file it returns only the cluster, the sequence number and the hash.
+func readRecord(t Tree, name string) (hashedRecord, error) {
 	data, err := t.Read(name)
 	if err != nil {
-		return written{}, err
+		return hashedRecord{}, err
 	}
 	text := strings.TrimSuffix(string(data), "\n")
 	var r Record
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		r = Record{} // Verify reports the damage; the chain goes on behind it
+		r = Record{} // Verify reports the damage; new records are still chained to this file
 	}
-	r.Cluster, r.Sequence, _ = place(name)
-	return written{r, hash([]byte(text))}, nil
+	r.Cluster, r.Sequence, _ = parseRecordPath(name)
+	return hashedRecord{r, sha256Hex([]byte(text))}, nil
 }
 
-// newest is the link to the record that was written last, nil if there is none.
-func newest(t Tree) (*Link, error) {
-	data, err := t.Read(last)
+// readLastLink returns the link in last.json, or nil if that file is missing or damaged.
+func readLastLink(t Tree) (*Link, error) {
+	data, err := t.Read(lastFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -108,82 +110,85 @@ func newest(t Tree) (*Link, error) {
 	}
 	var l Link
 	if err := json.Unmarshal(data, &l); err != nil {
-		return nil, nil //nolint:nilerr // a broken file is found by Verify, and must not stop the trail
+		return nil, nil //nolint:nilerr // Verify reports a damaged file; it must not block new records
 	}
 	return &l, nil
 }
 
-// searchDepth is how many records are checked for one that was written already: a push whose answer
-// was lost is made again, and others may have written in between.
-const searchDepth = 2 * maxPush
+// duplicateSearchDepth is how many of a cluster's newest records are searched for the ID of a new one. A push is repeated if its
+// response was lost, and other writers may have added records in between.
+const duplicateSearchDepth = 2 * maxRecordsPerPush
 
-// appendRecord seals the record behind the cluster's others and puts it into the tree. known is the
-// newest record of the cluster that this service wrote, zero if it knows of none.
-func appendRecord(t Tree, r Record, known Link) (written, error) {
-	newest0, err := head(t, r.Cluster)
+// appendRecord chains r to the cluster's newest record and writes it to the tree. If a recent record has the same ID, it returns
+// that one instead. lastPushed is the cluster's newest record that this service wrote, or zero.
+func appendRecord(t Tree, r Record, lastPushed Link) (hashedRecord, error) {
+	latest, err := readLatestRecord(t, r.Cluster)
 	if err != nil {
-		return written{}, err
+		return hashedRecord{}, err
 	}
-	for n := newest0.Sequence; n > max(0, newest0.Sequence-searchDepth); n-- {
+	for n := latest.Sequence; n > max(0, latest.Sequence-duplicateSearchDepth); n-- {
 		if old, err := readRecord(t, recordPath(r.Cluster, n)); err == nil && old.ID == r.ID {
 			return old, nil
 		}
 	}
-	if r.After, err = newest(t); err != nil {
-		return written{}, err
+	if r.After, err = readLastLink(t); err != nil {
+		return hashedRecord{}, err
 	}
 	if r.Identity == nil {
-		r.Identity = newest0.Identity
+		r.Identity = latest.Identity
 	}
-	r.Sequence = newest0.Sequence + 1
-	r.Previous = newest0.SHA256
-	if known.Sequence > newest0.Sequence {
-		// Our records were removed. The gap stays to be seen.
-		r.Sequence = known.Sequence + 1
-		r.Previous = known.SHA256
+	r.Sequence = latest.Sequence + 1
+	r.Previous = latest.SHA256
+	if lastPushed.Sequence > latest.Sequence {
+		// Records of this service were deleted. Continue their numbering, so that Verify sees the gap.
+		r.Sequence = lastPushed.Sequence + 1
+		r.Previous = lastPushed.SHA256
 	}
 	data, err := r.encode()
 	if err != nil {
-		return written{}, err
+		return hashedRecord{}, err
 	}
-	w := written{r, hash(data)}
-	link, err := canonical(w.link())
-	return w, errors.Join(
+	stored := hashedRecord{r, sha256Hex(data)}
+	link, err := marshalCanonical(stored.link())
+	return stored, errors.Join(
 		err,
-		t.Put(recordPath(w.Cluster, w.Sequence), append(data, '\n')),
-		t.Put(last, append(link, '\n')),
-		t.EditNote(w.Commit, func(old string) string { return setLine(old, *w.link()) }),
+		t.Put(recordPath(stored.Cluster, stored.Sequence), append(data, '\n')),
+		t.Put(lastFile, append(link, '\n')),
+		t.EditNote(stored.Commit, func(old string) string { return setNoteLine(old, *stored.link()) }),
 	)
 }
 
-// The line of a cluster in the note of a commit names its newest record about that commit: an attacker who
-// drops this record must edit the note, too.
-func line(l Link) string {
+// formatNoteLine returns the line of a commit's note that names a cluster's newest record about that commit. An attacker who
+// deletes that record must therefore edit the note, too.
+func formatNoteLine(l Link) string {
 	return fmt.Sprintf("audit: %s record %d sha256:%s", l.Cluster, l.Sequence, l.SHA256)
 }
 
-var noteLine = regexp.MustCompile(`^audit: (\S+) record (\d+) sha256:([0-9a-f]{64})$`)
+var noteLinePattern = regexp.MustCompile(`^audit: (\S+) record (\d+) sha256:([0-9a-f]{64})$`)
 
-func parseLine(text string) (Link, bool) {
-	m := noteLine.FindStringSubmatch(text)
+// parseNoteLine is the inverse of [formatNoteLine]. It returns false for any other line.
+func parseNoteLine(text string) (Link, bool) {
+	m := noteLinePattern.FindStringSubmatch(text)
 	if m == nil {
 		return Link{}, false
 	}
 	n, err := strconv.Atoi(m[2])
 	l := Link{m[1], n, m[3]}
-	return l, err == nil && line(l) == text
+	return l, err == nil && formatNoteLine(l) == text
 }
 
-func setLine(note string, l Link) string {
+// setNoteLine returns the note with a line for l at its end, and without any earlier audit line for the same cluster.
+func setNoteLine(note string, l Link) string {
 	var lines []string
 	prefix := "audit: " + l.Cluster + " "
 	for text := range strings.Lines(note) {
-		if text = strings.TrimRight(text, "\n"); strings.HasPrefix(text, prefix) {
-			if _, ok := parseLine(text); ok {
+		text = strings.TrimRight(text, "\n")
+		if strings.HasPrefix(text, prefix) {
+			if _, ok := parseNoteLine(text); ok {
 				continue
 			}
 		}
 		lines = append(lines, text)
 	}
-	return strings.Join(append(lines, line(l)), "\n") + "\n"
+	return strings.Join(append(lines, formatNoteLine(l)), "\n") + "\n"
 }

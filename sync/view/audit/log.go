@@ -16,36 +16,36 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// ErrDeferred says that a record is saved, and will be pushed at a later call.
+// ErrDeferred means that a record is saved in the state store but not pushed. A later call pushes it.
 var ErrDeferred = errors.New("the record is kept to be pushed later")
 
-// maxPush bounds the records of one push.
-const maxPush = 32
+// maxRecordsPerPush limits the size of one commit of the notes ref.
+const maxRecordsPerPush = 32
 
-// A Recorder keeps the trail of what reconciles did; a [Log] is one, and the pages stand before it.
+// A Recorder records what reconciles do. [Log] implements it, and the web UI wraps one to show running reconciles.
 type Recorder interface {
-	// Begin notes durably what a reconcile is about to do, and one of the next three ends it.
+	// Begin durably saves what a reconcile is about to do. Record, Forget or Interrupt ends that reconcile.
 	Begin(r Record) error
 	Record(ctx context.Context, r Record) error
 	Forget(cluster string) error
 	Interrupt(ctx context.Context, cluster, reason string) error
-	// Flush pushes what could not be pushed before.
+	// Flush pushes the records that are still queued.
 	Flush(ctx context.Context) error
 	Changes(ctx context.Context, cluster string, commits ...string) (int, error)
 }
 
-// Config is what a [Log] works with.
+// Config configures a [Log].
 type Config struct {
-	// State holds what is not pushed yet.
+	// State stores the records that have not been pushed yet.
 	State *state.Document
-	// Write changes the notes of Ref at the remote, all or nothing, and may ask for the change
-	// several times; gitrepo.Repo.WriteNotes does.
+	// Write atomically updates Ref on the remote. It may call change several times. gitrepo.Repo.WriteNotes implements it.
 	Write func(ctx context.Context, change func(Tree) error) error
-	// Window, if set, leaves records to [Log.Flush] while many clusters write. They are saved all the same.
+	// Window, if set, batches pushes while many clusters are writing. Their records are saved at once, and pushed by
+	// [Log.Flush].
 	Window *batch.Window
-	// Version of quorate, and Holder of the leases, as they are to be read.
+	// Version is Quorate's version, and Holder is this replica's name as a lease holder. Both are copied into each record.
 	Version, Holder string
-	// Tampered hears that something of the trail is gone that this service wrote.
+	// Tampered is called when a record that this service pushed turns out to be deleted or edited.
 	Tampered func(Finding)
 	// OnPush, if set, is called after each attempt to push, with its error and the number of records that it could not push.
 	OnPush func(pending int, err error)
@@ -53,17 +53,17 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// A Log writes the trail. Its methods may be called from several goroutines.
+// A Log queues audit records in the state store and pushes them to Git. It is safe for concurrent use.
 type Log struct {
 	cfg Config
 
-	mu    sync.Mutex
-	spool spool
-	push  sync.Mutex // one push at a time
+	mu     sync.Mutex
+	spool  spool
+	pushMu sync.Mutex // one push at a time
 }
 
-// Open takes up what an earlier process left. A reconcile that it did not end becomes a record, for each
-// step of it may have happened.
+// Open loads the spool that an earlier process saved. Each reconcile that was still in progress becomes an Interrupted record,
+// because any of its steps may have happened.
 func Open(cfg Config) (*Log, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	if cfg.OnPush == nil {
@@ -71,25 +71,25 @@ func Open(cfg Config) (*Log, error) {
 	}
 	l := &Log{cfg: cfg, spool: spool{InProgress: map[string]Record{}, Heads: map[string]clusterHead{}}}
 	if err := cfg.State.Load(&l.spool); err != nil {
-		return nil, spooled(err)
+		return nil, wrapSpoolError(err)
 	}
 	for cluster := range l.spool.InProgress {
 		// A failure to save is reported with the next record.
-		_, _ = l.interrupt(cluster, "the service stopped in the middle of this reconcile; each of its steps may have happened")
+		_, _ = l.enqueueInterrupted(cluster, "the service stopped in the middle of this reconcile; each of its steps may have happened")
 	}
 	return l, nil
 }
 
-// spooled says where it went wrong, if it did.
-func spooled(err error) error {
+// wrapSpoolError adds context to an error of the state store. It returns nil for nil.
+func wrapSpoolError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return fmt.Errorf("audit spool: %w", err)
 }
 
-// update changes the spool and saves it.
-func (l *Log) update(change func(*spool)) error {
+// updateSpool applies change, drops the oldest records beyond maxBacklog, and schedules a batched save.
+func (l *Log) updateSpool(change func(*spool)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	change(&l.spool)
@@ -98,24 +98,24 @@ func (l *Log) update(change func(*spool)) error {
 		l.cfg.Log.Error("dropped the oldest audit record, because too many wait; let the service push "+Ref,
 			"cluster", r.Cluster, "commit", r.Commit, "result", r.Result, "author", r.Author, "reason", r.Reason, "began", r.Began)
 	}
-	return spooled(l.cfg.State.SaveBatched(&l.mu, func() any { return l.spool }))
+	return wrapSpoolError(l.cfg.State.SaveBatched(&l.mu, func() any { return l.spool }))
 }
 
-// updateDurably is update that returns once the state store has the change.
-func (l *Log) updateDurably(change func(*spool)) error {
-	if err := l.update(change); err != nil {
+// updateSpoolDurably is like updateSpool, but returns only after the state store has the change.
+func (l *Log) updateSpoolDurably(change func(*spool)) error {
+	if err := l.updateSpool(change); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	err := l.cfg.State.Save(l.spool) // a batched save would only log its error
 	l.mu.Unlock()
 	if err != nil {
-		return spooled(err)
+		return wrapSpoolError(err)
 	}
-	return spooled(l.cfg.State.Flush())
+	return wrapSpoolError(l.cfg.State.Flush())
 }
 
-// isInProgress reports whether a reconcile of the cluster has begun. Most have not, and so have nothing to save.
+// isInProgress reports whether a reconcile of the cluster has called Begin. Most reconciles never do, and need no save.
 func (l *Log) isInProgress(cluster string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +123,7 @@ func (l *Log) isInProgress(cluster string) bool {
 	return begun
 }
 
-// Push is [Log.Flush] after a record of the cluster, unless [Config.Window] leaves that to the next batch.
+// Push calls [Log.Flush] after a record of the cluster was queued, unless [Config.Window] defers the push to the next batch.
 func (l *Log) Push(ctx context.Context, cluster string) error {
 	if l.cfg.Window.Collect(cluster) {
 		return nil
@@ -131,40 +131,40 @@ func (l *Log) Push(ctx context.Context, cluster string) error {
 	return l.Flush(ctx)
 }
 
-// interrupt makes a record of the cluster's reconcile, if one was begun.
-func (l *Log) interrupt(cluster, reason string) (begun bool, err error) {
+// enqueueInterrupted queues the cluster's reconcile in progress as an Interrupted record. begun is false if there is none.
+func (l *Log) enqueueInterrupted(cluster, reason string) (begun bool, err error) {
 	if !l.isInProgress(cluster) {
 		return false, nil
 	}
-	err = l.update(func(s *spool) {
+	err = l.updateSpool(func(s *spool) {
 		var r Record
 		if r, begun = s.InProgress[cluster]; !begun {
 			return
 		}
 		delete(s.InProgress, cluster)
-		if r.addressed() != nil {
+		if r.validateClusterAndCommit() != nil {
 			return // it could never be pushed, and would block the records behind it
 		}
 		r.Result = Interrupted
 		r.Reason = reason
 		r.Ended = r.Began
-		s.enqueue(r.tidy())
+		s.enqueue(r.normalize())
 	})
 	return begun, err
 }
 
-// Interrupt ends a reconcile of which it is unknown how far it came. If it had begun nothing, it leaves no record.
+// Interrupt ends a reconcile whose progress is unknown. It writes no record if the reconcile never called Begin.
 func (l *Log) Interrupt(ctx context.Context, cluster, reason string) error {
-	if begun, err := l.interrupt(cluster, reason); err != nil || !begun {
+	if begun, err := l.enqueueInterrupted(cluster, reason); err != nil || !begun {
 		return err
 	}
 	return l.Push(ctx, cluster)
 }
 
-// Begin notes that a reconcile is about to change its cluster, and returns once the state store has that, so that it
-// leaves a record even if the process is killed in the middle. Record or Forget ends it.
+// Begin saves that a reconcile is about to change its cluster, and returns once the state store has the change. The reconcile
+// then leaves a record even if the process is killed. Record, Forget or Interrupt ends it.
 func (l *Log) Begin(r Record) error {
-	return l.updateDurably(func(s *spool) { s.InProgress[r.Cluster] = l.complete(r) })
+	return l.updateSpoolDurably(func(s *spool) { s.InProgress[r.Cluster] = l.withDefaults(r) })
 }
 
 // Forget ends a reconcile that neither changed nor refused anything.
@@ -172,39 +172,38 @@ func (l *Log) Forget(cluster string) error {
 	if !l.isInProgress(cluster) {
 		return nil
 	}
-	return l.update(func(s *spool) {
+	return l.updateSpool(func(s *spool) {
 		delete(s.InProgress, cluster)
 	})
 }
 
-// Record ends a reconcile with its record, which is saved when it returns; if it could not be pushed the
-// error is ErrDeferred with the cause. What was refused word for word as by the cluster's last record
-// is not recorded again: it would be, at every check for drift.
+// Record ends a reconcile, saves its record and pushes it. If the push fails, the error wraps [ErrDeferred]. A record that
+// changed nothing and repeats the cluster's previous one is dropped, or every drift check would record the same refusal again.
 func (l *Log) Record(ctx context.Context, r Record) error {
-	if l.isRepeated(r) {
+	if l.isRepeatedRefusal(r) {
 		return nil
 	}
-	if err := l.finish(r); err != nil {
+	if err := l.enqueueFinished(r); err != nil {
 		return err
 	}
 	return l.Push(ctx, r.Cluster)
 }
 
-// Append adds a record that is no reconcile, whether or not a reconcile goes on meanwhile. It returns once the state store
-// has it; [Log.Flush] pushes it. A record with the ID of a recent one is not written again.
+// Append queues a record that is not about a reconcile, and does not affect a reconcile in progress. It returns once the state
+// store has the record. [Log.Flush] pushes it, unless a recent record has the same ID.
 func (l *Log) Append(r Record) error {
-	r = l.complete(r)
-	if err := r.addressed(); err != nil {
+	r = l.withDefaults(r)
+	if err := r.validateClusterAndCommit(); err != nil {
 		return err
 	}
-	return l.updateDurably(func(s *spool) { s.enqueue(r) })
+	return l.updateSpoolDurably(func(s *spool) { s.enqueue(r) })
 }
 
-// Identity is where the newest record of a cluster says that it lives; empty if none does.
+// Identity returns the account, region and VPC in the cluster's newest pushed record. It is zero if no record has them.
 func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 	var identity Identity
-	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
-		newest, err := head(t, cluster)
+	err := l.cfg.Write(ctx, func(t Tree) error { // only reads
+		newest, err := readLatestRecord(t, cluster)
 		if newest.Identity != nil {
 			identity = *newest.Identity
 		}
@@ -216,34 +215,47 @@ func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 	return identity, nil
 }
 
-// Changes counts the resources of a cluster that were changed to apply its latest commits, by whichever service.
-// Records that wait to be pushed count, too. Refusals, repairs and maintenance do not.
+// Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's latest.
+// It includes records that are not pushed yet. It excludes refusals, repairs and maintenance.
 func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
 	l.mu.Lock()
-	all := slices.Clone(l.spool.Backlog) // before the notes, to which they may move meanwhile
+	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
 	l.mu.Unlock()
-	err := l.cfg.Write(ctx, func(t Tree) error { // and changes nothing
-		w, err := head(t, cluster)
-		for n := w.Sequence; n > 0 && err == nil && (w.Manifest == "" || slices.Contains(commits, w.Commit)); n-- {
+	err := l.cfg.Write(ctx, func(t Tree) error { // only reads
+		// Walk back from the newest record to the first reconcile of another commit.
+		w, err := readLatestRecord(t, cluster)
+		for n := w.Sequence; n > 0 && err == nil; n-- {
+			if w.Manifest != "" && !slices.Contains(commits, w.Commit) {
+				break
+			}
 			w, err = readRecord(t, recordPath(cluster, n))
 			all = append(all, w.Record)
 		}
 		return err
 	})
+	return countChangedResources(all, cluster, commits), err
+}
+
+// countChangedResources counts the distinct resources in the steps that applied the commits to the cluster.
+func countChangedResources(records []Record, cluster string, commits []string) int {
 	changed := map[string]bool{}
-	for _, r := range all {
+	for _, r := range records {
+		appliesCommit := r.Cluster == cluster && slices.Contains(commits, r.Commit)
+		if !appliesCommit || r.Maintenance || r.Result == Refused {
+			continue
+		}
 		for _, s := range r.Steps {
-			if r.Cluster == cluster && slices.Contains(commits, r.Commit) && !r.Maintenance && r.Result != Refused && s.Effect != "repair" {
+			if s.Effect != "repair" {
 				changed[s.Ref] = true
 			}
 		}
 	}
-	return len(changed), err
+	return len(changed)
 }
 
-// addressed says why there is no place for the record.
-func (r Record) addressed() error {
-	if !clusterName.MatchString(r.Cluster) || len(r.Cluster) > 253 {
+// validateClusterAndCommit checks the two fields that determine where the record is stored: its path and its commit's note.
+func (r Record) validateClusterAndCommit() error {
+	if !clusterNamePattern.MatchString(r.Cluster) || len(r.Cluster) > 253 {
 		return fmt.Errorf("record of %q: not the name of a cluster", r.Cluster)
 	}
 	if len(r.Commit) != 40 || strings.Trim(r.Commit, "0123456789abcdef") != "" {
@@ -252,27 +264,29 @@ func (r Record) addressed() error {
 	return nil
 }
 
-// isRepeated reports that a reconcile began nothing, and refused what the cluster's last record refused.
-func (l *Log) isRepeated(r Record) bool {
-	r = l.complete(r)
+// isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same fingerprint as the
+// cluster's previous reconcile.
+func (l *Log) isRepeatedRefusal(r Record) bool {
+	r = l.withDefaults(r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	_, begun := l.spool.InProgress[r.Cluster]
-	return !begun && !r.changed() && l.spool.Heads[r.Cluster].Fingerprint == r.fingerprint()
+	return !begun && !r.hasChanges() && l.spool.Heads[r.Cluster].Fingerprint == r.fingerprint()
 }
 
-// finish moves a reconcile to the backlog.
-func (l *Log) finish(r Record) error {
-	if err := r.addressed(); err != nil {
+// enqueueFinished ends the cluster's reconcile in progress and queues its record. It drops a record that changed nothing and
+// repeats the previous one.
+func (l *Log) enqueueFinished(r Record) error {
+	if err := r.validateClusterAndCommit(); err != nil {
 		return err
 	}
-	return l.update(func(s *spool) {
+	return l.updateSpool(func(s *spool) {
 		r.ID = cmp.Or(s.InProgress[r.Cluster].ID, r.ID)
-		r = l.complete(r)
+		r = l.withDefaults(r)
 		delete(s.InProgress, r.Cluster)
 		head := s.Heads[r.Cluster]
 		fingerprint := r.fingerprint()
-		if !r.changed() && head.Fingerprint == fingerprint {
+		if !r.hasChanges() && head.Fingerprint == fingerprint {
 			return
 		}
 		s.Heads[r.Cluster] = clusterHead{head.Link, fingerprint}
@@ -280,79 +294,80 @@ func (l *Log) finish(r Record) error {
 	})
 }
 
-// complete fills in what the caller need not know.
-func (l *Log) complete(r Record) Record {
+// withDefaults returns the record normalized, with an ID, Quorate's version and the lease holder filled in.
+func (l *Log) withDefaults(r Record) Record {
 	r.ID = cmp.Or(r.ID, rand.Text())
 	r.Version = l.cfg.Version
 	r.Holder = l.cfg.Holder
-	return r.tidy()
+	return r.normalize()
 }
 
-// Flush pushes what waits; ErrDeferred with the cause if it cannot be pushed now.
+// Flush pushes all queued records. If a push fails, the error wraps [ErrDeferred] and the cause.
 func (l *Log) Flush(ctx context.Context) error {
-	l.push.Lock()
-	defer l.push.Unlock()
+	l.pushMu.Lock()
+	defer l.pushMu.Unlock()
 	for {
 		l.mu.Lock()
-		waiting := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxPush)])
+		pending := slices.Clone(l.spool.Backlog[:min(len(l.spool.Backlog), maxRecordsPerPush)])
 		l.mu.Unlock()
-		if len(waiting) == 0 {
+		if len(pending) == 0 {
 			l.cfg.OnPush(0, nil)
 			return nil
 		}
-		if err := l.send(ctx, waiting); err != nil {
+		if err := l.pushBatch(ctx, pending); err != nil {
 			return err
 		}
 	}
 }
 
-// send pushes the records in one commit of the notes, and only then forgets them here.
-func (l *Log) send(ctx context.Context, waiting []Record) error {
+// pushBatch pushes the records in one commit of the notes ref, and then removes them from the backlog.
+func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 	l.mu.Lock()
 	heads := maps.Clone(l.spool.Heads)
 	pending := len(l.spool.Backlog)
 	l.mu.Unlock()
-	var sent []written
-	var gone []Finding
+	var sent []hashedRecord
+	var tampered []Finding
 	err := l.cfg.Write(ctx, func(t Tree) (err error) {
-		sent, gone, err = seal(t, waiting, heads)
+		sent, tampered, err = appendRecords(t, records, heads)
 		return err
 	})
 	if err != nil {
 		l.cfg.OnPush(pending, err)
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
-	for _, f := range gone {
+	for _, f := range tampered {
 		l.cfg.Tampered(f)
 	}
 	return l.markPushed(sent)
 }
 
-// seal puts the records into the tree, each behind the cluster's others.
-func seal(t Tree, waiting []Record, heads map[string]clusterHead) (sent []written, gone []Finding, err error) {
+// appendRecords appends each record to its cluster's chain in the tree. tampered has a finding for each cluster whose last
+// pushed record, according to heads, is missing or was edited.
+func appendRecords(t Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
 	heads = maps.Clone(heads)
-	for _, r := range waiting {
-		l := heads[r.Cluster].Link
-		if l.Sequence > 0 {
-			if old, err := readRecord(t, recordPath(l.Cluster, l.Sequence)); err != nil || old.SHA256 != l.SHA256 {
-				gone = append(gone, Finding{l.Cluster, l.Sequence, fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", l.Sequence, l.Cluster)})
+	for _, r := range records {
+		previous := heads[r.Cluster].Link
+		if previous.Sequence > 0 {
+			if old, err := readRecord(t, recordPath(previous.Cluster, previous.Sequence)); err != nil || old.SHA256 != previous.SHA256 {
+				tampered = append(tampered, Finding{previous.Cluster, previous.Sequence, fmt.Sprintf("record %d of %s, which this service wrote, is gone from the notes or was edited", previous.Sequence, previous.Cluster)})
 			}
 		}
-		w, err := appendRecord(t, r, l)
+		stored, err := appendRecord(t, r, previous)
 		if err != nil {
 			return nil, nil, fmt.Errorf("append to the trail of %s: %w", r.Cluster, err)
 		}
-		sent = append(sent, w)
-		heads[r.Cluster] = clusterHead{Link: *w.link()}
+		sent = append(sent, stored)
+		heads[r.Cluster] = clusterHead{Link: *stored.link()}
 	}
-	return sent, gone, nil
+	return sent, tampered, nil
 }
 
-// markPushed takes the records out of the backlog.
-func (l *Log) markPushed(sent []written) error {
-	return l.update(func(s *spool) {
+// markPushed removes the records from the backlog, and remembers the newest one of each cluster.
+func (l *Log) markPushed(sent []hashedRecord) error {
+	return l.updateSpool(func(s *spool) {
 		for _, w := range sent {
-			if head := s.Heads[w.Cluster]; w.Sequence >= head.Link.Sequence { // else it was pushed before
+			if head := s.Heads[w.Cluster]; w.Sequence >= head.Link.Sequence { // a lower number is a duplicate of an earlier push
 				s.Heads[w.Cluster] = clusterHead{*w.link(), head.Fingerprint}
 			}
 			s.Backlog = slices.DeleteFunc(s.Backlog, func(r Record) bool { return r.ID == w.ID })

@@ -75,7 +75,7 @@ func (u upstream) log(dir, holder string, tampered func(audit.Finding)) *audit.L
 	return l
 }
 
-// trail reads what the repository has, as quorate audit verify does.
+// trail reads what the repository has, as quorate history --verify does.
 func (u upstream) trail() audit.Trail {
 	u.t.Helper()
 	archive, err := gitrepo.OpenArchive(u.dir)

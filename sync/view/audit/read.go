@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// A ReadTree is a notes ref that is only checked; gitrepo.Notes is one.
+// A ReadTree is read-only access to a notes ref. gitrepo.Notes implements it.
 type ReadTree interface {
 	Names(dir string) ([]string, error)
 	Read(path string) ([]byte, error)
@@ -18,10 +18,10 @@ type ReadTree interface {
 	Note(commit string) (string, error)
 }
 
-// Load reads all of the trail that a notes ref holds.
+// Load reads the whole audit trail from a notes ref.
 func Load(t ReadTree) (Trail, error) {
 	trail := Trail{Files: map[string][]byte{}, Notes: map[string]string{}}
-	if err := trail.files(t, Root); err != nil {
+	if err := trail.loadFiles(t, Root); err != nil {
 		return Trail{}, fmt.Errorf("read the audit trail: %w", err)
 	}
 	commits, err := t.Annotated()
@@ -36,19 +36,19 @@ func Load(t ReadTree) (Trail, error) {
 	return trail, nil
 }
 
-// files reads what is below a folder. Only a file can be read, and only a folder has names.
-func (t Trail) files(from ReadTree, dir string) error {
-	names, err := from.Names(dir)
+// loadFiles reads the files below dir into t.Files, recursively. Read returns fs.ErrNotExist for a directory.
+func (t Trail) loadFiles(tree ReadTree, dir string) error {
+	names, err := tree.Names(dir)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		at := path.Join(dir, name)
-		data, err := from.Read(at)
+		entry := path.Join(dir, name)
+		data, err := tree.Read(entry)
 		if errors.Is(err, fs.ErrNotExist) {
-			err = t.files(from, at)
+			err = t.loadFiles(tree, entry)
 		} else if err == nil {
-			t.Files[at] = data
+			t.Files[entry] = data
 		}
 		if err != nil {
 			return err
@@ -57,15 +57,15 @@ func (t Trail) files(from ReadTree, dir string) error {
 	return nil
 }
 
-// Records are the records that can be read, oldest first.
+// Records returns the records, oldest first. It skips files that are damaged or stored at the wrong path.
 func (t Trail) Records() []Record {
 	var all []Record
 	for name, data := range t.Files {
-		cluster, sequence, ok := place(name)
+		cluster, sequence, ok := parseRecordPath(name)
 		if !ok {
 			continue
 		}
-		r, err := decode([]byte(strings.TrimSuffix(string(data), "\n")))
+		r, err := decodeRecord([]byte(strings.TrimSuffix(string(data), "\n")))
 		if err == nil && r.Cluster == cluster && r.Sequence == sequence {
 			all = append(all, r)
 		}
@@ -76,11 +76,11 @@ func (t Trail) Records() []Record {
 	return all
 }
 
-// Heads are the newest records of the clusters: who keeps them elsewhere can tell later whether the
-// trail was rewritten as a whole.
+// Heads returns a link to the newest record of each cluster, sorted by cluster. An operator who stores these links elsewhere can
+// later detect that the whole trail was rewritten.
 func (t Trail) Heads() []Link {
-	v := verifier{trail: t, chains: map[string][]written{}, byLink: map[Link]written{}}
-	v.read()
+	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
+	v.decodeRecords()
 	var heads []Link
 	for _, chain := range v.chains {
 		heads = append(heads, *chain[len(chain)-1].link())

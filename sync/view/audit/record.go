@@ -1,9 +1,9 @@
-// Package audit answers one question: what did Quorate do to a cluster, when, and because of which commit?
+// Package audit records what Quorate did to a cluster, when, and because of which commit.
 //
-// Every reconcile that changed or refused something leaves one [Record] in the Git notes of the repository whose commit
-// it applied. Records are chained by their hashes, so that none can be edited, dropped or moved unseen: [Trail.Verify]
-// checks that, and needs nothing but a clone. Start with [Record], then read layout.go for where records are, and [Log]
-// for how they get there without being lost.
+// Every reconcile that changed or refused something leaves one [Record] in the Git notes of the repository whose commit it
+// applied. Records are chained by their hashes, so that editing, deleting or reordering one can be detected. [Trail.Verify]
+// checks the chain, and needs only a clone. Start with [Record]. layout.go describes where records are stored, and [Log] queues
+// and pushes them.
 package audit
 
 import (
@@ -19,51 +19,52 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Format is the format of the records that this version writes.
+// Format is the version of the record format that this release writes.
 const Format = 1
 
 const (
-	maxText  = 300 // characters of one sentence
-	maxSteps = 500 // more are only counted
+	maxText  = 300 // maximum characters in a text field
+	maxSteps = 500 // maximum steps in a record; Record.Omitted counts the rest
 )
 
-// Result is what a reconcile came to, in one word.
+// Result is the outcome of a reconcile, or the kind of a record that is not about a reconcile.
 type Result string
 
-// The results, the one that a reconcile is filed under being the first that fits.
+// The results. A reconcile gets the first one that applies.
 const (
-	// Interrupted reconciles ended with their process; each of their steps may have happened.
+	// Interrupted means that the reconcile stopped at an unknown point. Any of its steps may have happened.
 	Interrupted Result = "interrupted"
-	// Failed reconciles need a person: AWS refused, or did not answer.
+	// Failed means that AWS rejected a request or did not answer. An operator must act.
 	Failed Result = "failed"
-	// Refused reconciles did not do what was asked for, because it must not be done.
+	// Refused means that Quorate refused to make a requested change.
 	Refused Result = "refused"
-	// Changed reconciles did something, and nothing of the above happened.
+	// Changed means that the reconcile changed something, and none of the results above applies.
 	Changed Result = "changed"
-	// Noticed is no reconcile: something became of the branch that operators should be able to look up.
+	// Noticed is not about a reconcile. It records an event on the branch that operators may want to find later.
 	Noticed Result = "noticed"
-	// Command is no reconcile either: a user paused, resumed, approved or asked for a rolling update.
+	// Command is not about a reconcile. It records that a user paused, resumed, approved or requested a rolling update.
 	Command Result = "command"
-	// StatusChanged is no reconcile: the health or the sync of the cluster changed. The reason begins with the event's kind.
+	// StatusChanged is not about a reconcile. It records a change of the cluster's health or sync state. The record's Reason
+	// begins with the kind of the event.
 	StatusChanged Result = "status"
 )
 
-// A Record is what one reconcile did, or the result of a rollout. It has names, digests, counts and messages. The only values
-// from a manifest are in the headline of a rollout.
+// A Record describes what one reconcile did, or the result of a rollout. It contains names, digests, counts and messages. Values
+// from a manifest appear only in the headline of a rollout.
 type Record struct {
 	Format int `json:"format"`
-	// ID is the reconcile's own, so that writing a record again is harmless.
+	// ID identifies the reconcile. It makes writing a record idempotent.
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	// Sequence counts the records of a cluster from 1. It, Previous and After are set when the
-	// record is written.
+	// Sequence numbers the records of a cluster, starting at 1. Sequence, Previous and After are set when the record is pushed.
 	Sequence int `json:"sequence"`
-	// Previous is the hash of the cluster's record before this one; empty for the first.
+	// Previous is the SHA-256 of the cluster's previous record. It is empty for the first record.
 	Previous string `json:"previous,omitempty"`
-	// After is the record that was written last before this one, of any cluster.
+	// After links to the record that was written just before this one, for any cluster.
 	After *Link `json:"after,omitempty"`
 
-	// Rollout is the ID of the rollout that the record belongs to, if any. The record with its result has a Summary, and no steps.
+	// Rollout is the ID of the rollout that the record belongs to, if any. The record with the rollout's result has a Summary
+	// and no steps.
 	Rollout string   `json:"rollout,omitempty"`
 	Summary *Summary `json:"summary,omitempty"`
 
@@ -71,63 +72,62 @@ type Record struct {
 	Author      string `json:"author,omitempty"`
 	PullRequest string `json:"pullRequest,omitempty"`
 	Approver    string `json:"approver,omitempty"`
-	// Override is why rules of the repository were passed, and who did.
+	// Override says who overrode the repository's rules, and why.
 	Override string `json:"override,omitempty"`
-	// PreflightOverridden are the first refusals of the preflight that the commit overrode.
+	// PreflightOverridden lists the first few preflight refusals that the commit overrode.
 	PreflightOverridden string `json:"preflightOverridden,omitempty"`
 	// Trigger is why the reconcile ran: poll, webhook, drift, retry, …
 	Trigger string `json:"trigger,omitempty"`
-	// Maintenance is set if the manifests had been applied to their end before, and no author asked for what was done.
+	// Maintenance is set if the manifests were already fully applied, so that no commit requested these steps.
 	Maintenance bool `json:"maintenance,omitempty"`
 	// CorrectsDrift is set if the steps undo a change that was made outside Git.
 	CorrectsDrift bool `json:"correctsDrift,omitempty"`
-	// Manifest and Plan are digests, in hexadecimal: of what the manifests say, and of what the
-	// plan would change.
+	// Manifest and Plan are hexadecimal digests of the manifests and of the plan's changes.
 	Manifest string `json:"manifestDigest,omitempty"`
 	Plan     string `json:"planDigest,omitempty"`
 
-	// Identity is where the cluster was seen. One that says nothing of it has that of the record before it.
+	// Identity is where the cluster was observed. If it is nil, it is copied from the previous record when this one is pushed.
 	Identity *Identity `json:"identity,omitempty"`
 
 	Result Result    `json:"result"`
-	Reason string    `json:"reason,omitempty"` // a sentence, for all but Changed
-	Code   string    `json:"code,omitempty"`   // of the reason: docs/reference/conditions.md has them
+	Reason string    `json:"reason,omitempty"` // a sentence; set for every result except Changed
+	Code   string    `json:"code,omitempty"`   // condition code of Reason; see docs/reference/conditions.md
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended"`
-	// Steps are those that began. Behind counts the later ones that did not, and Omitted those
-	// beyond the 500th.
+	// Steps are the steps that started. Behind counts the later steps that did not start. Omitted counts the steps that were
+	// dropped to limit the size of the record.
 	Steps   []Step `json:"steps,omitempty"`
 	Behind  int    `json:"stepsBehind,omitempty"`
 	Omitted int    `json:"stepsOmitted,omitempty"`
 
-	Version string `json:"version,omitempty"` // of quorate
-	Holder  string `json:"holder,omitempty"`  // of the cluster's lease
+	Version string `json:"version,omitempty"` // version of Quorate
+	Holder  string `json:"holder,omitempty"`  // holder of the cluster's lease
 }
 
-// An Identity is where a cluster lives; empty after its deletion was ordered.
+// An Identity is the AWS account, region and VPC of a cluster. It is empty once the cluster's deletion has been requested.
 type Identity struct {
 	Account string `json:"account,omitempty"`
 	Region  string `json:"region,omitempty"`
 	VPC     string `json:"vpc,omitempty"`
 }
 
-// A Step is one step and how it ended.
+// A Step is one step of a plan and its outcome.
 type Step struct {
 	Ref          string    `json:"ref"`
 	Effect       string    `json:"effect"`
 	State        string    `json:"state"` // done, waiting, failed, refused; unknown if the reconcile was interrupted
 	Reason       string    `json:"reason,omitempty"`
 	Code         string    `json:"code,omitempty"`
-	Zone         string    `json:"zone,omitempty"` // whose control plane was taken out
+	Zone         string    `json:"zone,omitempty"` // zone whose control-plane node was taken out of service
 	Began        time.Time `json:"began,omitzero"`
 	Milliseconds int64     `json:"milliseconds,omitempty"`
 	Quorum       *Quorum   `json:"quorum,omitempty"`
-	// Requests are the first of those that could change something; the others are counted.
+	// Requests are the first few mutating AWS requests of the step. MoreRequests counts the rest.
 	Requests     []Request `json:"requests,omitempty"`
 	MoreRequests int       `json:"requestsOmitted,omitempty"`
 }
 
-// Quorum is the gate's answer with the numbers behind it.
+// Quorum is the decision of the quorum gate for one etcd cluster, with the member counts that it was based on.
 type Quorum struct {
 	Cluster      string `json:"etcd"`
 	Answer       string `json:"answer"`
@@ -137,51 +137,57 @@ type Quorum struct {
 	Majority     int    `json:"majority"`
 }
 
-// A Request is one request to AWS, findable in CloudTrail by its id.
+// A Request is one request to AWS. Its ID finds it in CloudTrail.
 type Request struct {
 	Operation string `json:"operation"`
-	ID        string `json:"id,omitempty"` // empty if no answer came
+	ID        string `json:"id,omitempty"` // empty if AWS did not respond
 	Failed    bool   `json:"failed,omitempty"`
 }
 
-// A Link names one record and pins what it says.
+// A Link identifies a record by cluster and sequence number, and pins its content by hash.
 type Link struct {
 	Cluster  string `json:"cluster"`
 	Sequence int    `json:"sequence"`
 	SHA256   string `json:"sha256"`
 }
 
-// tidy is the record with every text and list within its bounds, and times that survive JSON.
-func (r Record) tidy() Record {
+// normalize returns the record with its format set, its texts and steps cut to their limits, and its times truncated so that
+// they survive a JSON round trip.
+func (r Record) normalize() Record {
 	r.Format = Format
 	for _, text := range []*string{&r.Author, &r.PullRequest, &r.Approver, &r.Override, &r.PreflightOverridden, &r.Trigger, &r.Reason, &r.Version, &r.Holder} {
-		*text = clip(*text)
+		*text = shortenText(*text)
 	}
-	r.Began, r.Ended = millis(r.Began), millis(r.Ended)
+	r.Began = truncateToMillis(r.Began)
+	r.Ended = truncateToMillis(r.Ended)
 	steps := r.Steps[:min(len(r.Steps), maxSteps)]
 	r.Omitted += len(r.Steps) - len(steps)
 	r.Steps = nil
 	for _, s := range steps {
-		s.Ref, s.Reason, s.Zone, s.Began = clip(s.Ref), clip(s.Reason), clip(s.Zone), millis(s.Began)
+		s.Ref = shortenText(s.Ref)
+		s.Reason = shortenText(s.Reason)
+		s.Zone = shortenText(s.Zone)
+		s.Began = truncateToMillis(s.Began)
 		r.Steps = append(r.Steps, s)
 	}
 	return r
 }
 
-func millis(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+func truncateToMillis(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
 
-// clip makes one printable line of it: parts come from manifests and from AWS.
-func clip(text string) string { return printable.Shorten(text, maxText) }
+// shortenText returns one printable line of at most maxText characters. Texts can contain input from manifests and from AWS.
+func shortenText(text string) string { return printable.Shorten(text, maxText) }
 
-// changed reports whether a step of the reconcile was done.
-func (r Record) changed() bool {
+// hasChanges reports whether the reconcile changed something, or may have because it was interrupted.
+func (r Record) hasChanges() bool {
 	done := func(s Step) bool { return s.State == "done" }
 	return slices.ContainsFunc(r.Steps, done) || r.Result == Changed || r.Result == Interrupted
 }
 
-// fingerprint stands for what the record says, apart from when and by whom it is said.
+// fingerprint returns a hash of the record's content, to recognize a repeated record. It ignores IDs, chain links, times, the
+// trigger, AWS requests and the writing replica. It returns "" if the record cannot be encoded.
 func (r Record) fingerprint() string {
-	r = r.tidy()
+	r = r.normalize()
 	r.ID = ""
 	r.Sequence = 0
 	r.Previous = ""
@@ -202,14 +208,15 @@ func (r Record) fingerprint() string {
 	if err != nil {
 		return ""
 	}
-	return hash(data)
+	return sha256Hex(data)
 }
 
-// encode is canonical JSON (RFC 8785): keys sorted, no spaces, nothing escaped that need not be.
-// There are no fractions in a record, and no characters that Go would escape otherwise.
-func (r Record) encode() ([]byte, error) { return canonical(r) }
+// encode returns the record as canonical JSON (RFC 8785). [marshalCanonical] is enough for that, because a record has no
+// fractional numbers and no characters that Go escapes differently from the RFC.
+func (r Record) encode() ([]byte, error) { return marshalCanonical(r) }
 
-func canonical(v any) ([]byte, error) {
+// marshalCanonical returns JSON with sorted keys, no whitespace and no HTML escaping.
+func marshalCanonical(v any) ([]byte, error) {
 	plain, err := json.Marshal(v)
 	if err != nil {
 		return nil, err
@@ -229,8 +236,8 @@ func canonical(v any) ([]byte, error) {
 	return bytes.TrimSuffix(out.Bytes(), []byte("\n")), nil
 }
 
-// decode reads a record that was written by encode, and refuses everything else.
-func decode(data []byte) (Record, error) {
+// decodeRecord parses a record. It fails unless data is byte for byte what [Record.encode] returns for that record.
+func decodeRecord(data []byte) (Record, error) {
 	var r Record
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()
@@ -240,18 +247,18 @@ func decode(data []byte) (Record, error) {
 	if _, err := decoder.Token(); err != io.EOF {
 		return Record{}, fmt.Errorf("something follows the record")
 	}
-	again, err := r.encode()
+	reencoded, err := r.encode()
 	if err != nil {
 		return Record{}, err
 	}
-	if !bytes.Equal(again, data) {
+	if !bytes.Equal(reencoded, data) {
 		return Record{}, fmt.Errorf("it is not written as quorate writes it")
 	}
 	return r, nil
 }
 
-// hash of a record as it is written, in hexadecimal.
-func hash(data []byte) string {
+// sha256Hex returns the hash by which records are chained.
+func sha256Hex(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The results of a rollout. They are the states of the same names in sync/view/rollouts.
+// The results of a rollout. They equal the states of the same names in sync/view/rollouts, which package sync converts to a Result.
 const (
 	Succeeded  Result = "succeeded"
 	Halted     Result = "halted"
@@ -14,29 +14,30 @@ const (
 	InProgress Result = "in progress"
 )
 
-// A Summary is what the last record of a rollout says about the whole of it.
+// A Summary describes a finished rollout. Only the record with the rollout's result has one.
 type Summary struct {
-	// Change is the headline of its plan.
+	// Change is the headline of the rollout's plan.
 	Change string `json:"change"`
-	// Instances were to be replaced, and Replaced were.
+	// Instances is the number of instances to replace, and Replaced the number that were replaced.
 	Instances int `json:"instances"`
 	Replaced  int `json:"replaced"`
-	// Removed says that the instances got no successors.
+	// Removed is set if the instances were terminated without replacement.
 	Removed bool `json:"removed,omitempty"`
-	// LowestHealthy of Members voting etcd members were healthy at the worst moment. Members is 0 if that was not measured.
+	// LowestHealthy is the lowest number of healthy voting etcd members during the rollout, out of Members. Members is 0 if etcd
+	// was not observed.
 	LowestHealthy int `json:"lowestHealthyMembers"`
 	Members       int `json:"members"`
 	// Rollbacks are the Auto Scaling groups that were rolled back.
 	Rollbacks []string `json:"rollbacks,omitempty"`
 }
 
-// An Entry is a rollout with the reconciles that made its steps, or a record that belongs to no rollout.
+// An Entry is either a rollout together with the records of its reconciles, or a single record that belongs to no rollout.
 type Entry struct {
 	Record
 	Reconciles []Record `json:"reconciles,omitempty"`
 }
 
-// Entries has one entry for each rollout and for each other record, in the order in which they ended.
+// Entries returns one entry for each rollout and one for each other record, sorted by end time.
 func (t Trail) Entries() []Entry {
 	var entries []Entry
 	index := map[[2]string]int{}
@@ -52,14 +53,15 @@ func (t Trail) Entries() []Entry {
 			index[key] = len(entries)
 			entries = append(entries, Entry{})
 		}
-		entries[index[key]].add(r)
+		entries[index[key]].addRecord(r)
 	}
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Ended.Compare(b.Ended) })
 	return entries
 }
 
-// add takes the next record of a rollout. One that halted and then resumed has two results, of which the later counts.
-func (e *Entry) add(r Record) {
+// addRecord adds the next record of a rollout to its entry. A rollout that halted and then resumed has two results, and the
+// later one wins. Until there is a result, or after a resume, the entry gets a synthetic InProgress record.
+func (e *Entry) addRecord(r Record) {
 	if r.Summary != nil {
 		e.Record = r
 		return

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// The backlog grows while the repository refuses notes, and must stay readable in one request. Beyond maxBacklogSteps
-// bytes of steps, older records keep only the number of theirs. Beyond maxBacklog records, the oldest are dropped.
+// The backlog grows while the repository rejects pushes, and must stay small enough to be read in one request.
 const (
+	// maxBacklogSteps limits the steps of all queued records, in bytes of JSON. Older records keep only their step count.
 	maxBacklogSteps = 1 << 20
-	maxBacklog      = 1000
+	// maxBacklog limits the number of queued records. The oldest are dropped.
+	maxBacklog = 1000
 )
 
-// spool is the document with what is not pushed yet.
+// spool is the state document of a [Log]. It holds the records that have not been pushed yet.
 type spool struct {
 	// InProgress has the running reconcile of each cluster.
 	InProgress map[string]Record `json:"inProgress"`
@@ -27,11 +28,12 @@ type spool struct {
 // clusterHead is what this service remembers of a cluster's newest record.
 type clusterHead struct {
 	Link Link `json:"link"`
-	// Fingerprint identifies the content of the record, to recognise a repeated refusal.
+	// Fingerprint is [Record.fingerprint] of the cluster's latest reconcile, to recognize a repeated refusal.
 	Fingerprint string `json:"fingerprint"`
 }
 
-// enqueue adds a record, or replaces the one with its ID.
+// enqueue adds a record to the backlog, replacing any record with the same ID. It sorts the backlog by end time, and drops the
+// steps of older records beyond maxBacklogSteps.
 func (s *spool) enqueue(r Record) {
 	s.Backlog = append(slices.DeleteFunc(s.Backlog, func(old Record) bool { return old.ID == r.ID }), r)
 	slices.SortFunc(s.Backlog, func(a, b Record) int {
@@ -39,9 +41,11 @@ func (s *spool) enqueue(r Record) {
 	})
 	size := 0
 	for i, old := range slices.Backward(s.Backlog) {
-		steps, _ := json.Marshal(old.Steps) // they have no field that could fail
-		if size += len(steps); size > maxBacklogSteps {
-			s.Backlog[i].Steps, s.Backlog[i].Omitted = nil, old.Omitted+len(old.Steps)
+		steps, _ := json.Marshal(old.Steps) // a Step has no field that can fail to encode
+		size += len(steps)
+		if size > maxBacklogSteps {
+			s.Backlog[i].Steps = nil
+			s.Backlog[i].Omitted = old.Omitted + len(old.Steps)
 		}
 	}
 }

@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-// A Trail is everything of a repository that records are in, as it is in a clone.
+// A Trail is the audit trail as read from a clone of the repository.
 type Trail struct {
 	// Files are the files below Root, by path.
 	Files map[string][]byte
-	// Notes are the notes of commits.
+	// Notes are the texts of the Git notes, by commit hash.
 	Notes map[string]string
-	// Losses are what the history of the notes shows to have been there once.
+	// Losses are the files that the history of the notes ref shows to have been deleted or changed.
 	Losses []Loss
 	// Has reports whether the clone holds a commit.
 	Has func(commit string) bool
 }
 
-// Loss is a file that a later commit of the notes took away or changed.
+// A Loss is a file of the trail that a later commit of the notes ref deleted or changed.
 type Loss struct {
 	Path    string
 	Changed bool
-	Commit  string // of the notes
+	Commit  string // the commit of the notes ref
 	By      string
 	When    time.Time
 }
@@ -38,210 +38,219 @@ type Finding struct {
 	Text     string `json:"text"` // a sentence
 }
 
-// Verify returns everything that is wrong with the trail, sorted; nothing if all is well.
+// Verify checks the trail for tampering, and returns the findings sorted by cluster and sequence number. An intact trail has
+// none.
 func (t Trail) Verify() []Finding {
-	v := verifier{trail: t, chains: map[string][]written{}, byLink: map[Link]written{}}
-	v.read()
+	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
+	v.decodeRecords()
 	for _, cluster := range slices.Sorted(maps.Keys(v.chains)) {
-		v.chain(cluster, v.chains[cluster])
+		v.checkClusterChain(cluster, v.chains[cluster])
 	}
-	v.order()
-	v.witnesses()
-	v.losses()
-	slices.SortFunc(v.found, func(a, b Finding) int {
+	v.checkGlobalChain()
+	v.checkCommitNotes()
+	v.reportLosses()
+	slices.SortFunc(v.findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Sequence, b.Sequence), cmp.Compare(a.Text, b.Text))
 	})
-	return slices.Compact(v.found)
+	return slices.Compact(v.findings)
 }
 
+// A verifier collects the findings of one call of [Trail.Verify].
 type verifier struct {
-	trail  Trail
-	chains map[string][]written // by cluster, sorted by sequence number
-	byLink map[Link]written
-	found  []Finding
+	trail    Trail
+	chains   map[string][]hashedRecord // by cluster, sorted by sequence number
+	byLink   map[Link]hashedRecord
+	findings []Finding
 }
 
-func (v *verifier) finding(cluster string, sequence int, format string, args ...any) {
-	v.found = append(v.found, Finding{cluster, sequence, fmt.Sprintf(format, args...)})
+func (v *verifier) addFinding(cluster string, sequence int, format string, args ...any) {
+	v.findings = append(v.findings, Finding{cluster, sequence, fmt.Sprintf(format, args...)})
 }
 
-// read decodes the files. One that is no record still has its place in the chain.
-func (v *verifier) read() {
+// decodeRecords fills chains and byLink from the trail's files. A damaged record is reported, and keeps its position in the
+// chain.
+func (v *verifier) decodeRecords() {
 	for _, name := range slices.Sorted(maps.Keys(v.trail.Files)) {
-		if name == last {
+		if name == lastFile {
 			continue
 		}
-		cluster, sequence, ok := place(name)
+		cluster, sequence, ok := parseRecordPath(name)
 		if !ok {
-			v.finding("", 0, "%s is no record of the trail", name)
+			v.addFinding("", 0, "%s is no record of the trail", name)
 			continue
 		}
 		data := v.trail.Files[name]
 		text := strings.TrimSuffix(string(data), "\n")
-		r, err := decode([]byte(text))
+		r, err := decodeRecord([]byte(text))
 		switch {
 		case err != nil:
-			v.finding(cluster, sequence, "record %d of %s was edited: %v", sequence, cluster, err)
+			v.addFinding(cluster, sequence, "record %d of %s was edited: %v", sequence, cluster, err)
 		case len(text)+1 != len(data):
-			v.finding(cluster, sequence, "record %d of %s was edited: it does not end in one line break", sequence, cluster)
+			v.addFinding(cluster, sequence, "record %d of %s was edited: it does not end in one line break", sequence, cluster)
 		case r.Cluster != cluster || r.Sequence != sequence:
-			v.finding(cluster, sequence, "where record %d of %s should be is record %d of %s", sequence, cluster, r.Sequence, r.Cluster)
+			v.addFinding(cluster, sequence, "where record %d of %s should be is record %d of %s", sequence, cluster, r.Sequence, r.Cluster)
 		}
 		r.Cluster = cluster
 		r.Sequence = sequence
-		w := written{r, hash([]byte(text))}
+		w := hashedRecord{r, sha256Hex([]byte(text))}
 		v.chains[cluster] = append(v.chains[cluster], w)
 		v.byLink[*w.link()] = w
 	}
 	for _, chain := range v.chains {
-		slices.SortFunc(chain, func(a, b written) int { return cmp.Compare(a.Sequence, b.Sequence) })
+		slices.SortFunc(chain, func(a, b hashedRecord) int { return cmp.Compare(a.Sequence, b.Sequence) })
 	}
 }
 
-// chain checks the records of one cluster.
-func (v *verifier) chain(cluster string, chain []written) {
-	ids := map[string]int{}
-	var before, lastReconcile written
+// checkClusterChain checks one cluster's records for gaps, broken hash links, duplicate IDs, unknown commits and impossible
+// times.
+func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
+	sequenceByID := map[string]int{}
+	var previous, lastReconcile hashedRecord
 	for _, w := range chain {
-		v.gap(cluster, before.Sequence+1, w.Sequence-1)
-		if before.Sequence == w.Sequence-1 && w.Previous != before.SHA256 {
-			v.finding(cluster, w.Sequence, "record %d of %s does not follow record %d: one of the two was edited or exchanged, or two services wrote", w.Sequence, cluster, w.Sequence-1)
+		v.reportGap(cluster, previous.Sequence+1, w.Sequence-1)
+		if previous.Sequence == w.Sequence-1 && w.Previous != previous.SHA256 {
+			v.addFinding(cluster, w.Sequence, "record %d of %s does not follow record %d: one of the two was edited or exchanged, or two services wrote", w.Sequence, cluster, w.Sequence-1)
 		}
-		if first, twice := ids[w.ID]; twice && w.ID != "" {
-			v.finding(cluster, w.Sequence, "record %d of %s tells of the same reconcile as record %d", w.Sequence, cluster, first)
+		if first, duplicate := sequenceByID[w.ID]; duplicate && w.ID != "" {
+			v.addFinding(cluster, w.Sequence, "record %d of %s tells of the same reconcile as record %d", w.Sequence, cluster, first)
 		}
 		if v.trail.Has != nil && w.Commit != "" && !v.trail.Has(w.Commit) {
-			v.finding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
+			v.addFinding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
 		}
-		if w.Result != Command && w.Summary == nil { // these two begin long before they are recorded
-			v.times(lastReconcile, w)
+		if w.Result != Command && w.Summary == nil { // commands and rollout results begin long before they are recorded
+			v.checkTimes(lastReconcile, w)
 			lastReconcile = w
 		}
-		ids[w.ID] = w.Sequence
-		before = w
+		sequenceByID[w.ID] = w.Sequence
+		previous = w
 	}
 }
 
-// gap is one finding however long it is: a single name can claim to be record half a billion.
-func (v *verifier) gap(cluster string, from, to int) {
+// reportGap reports the missing records from..to, if any, as a single finding. One forged file name could otherwise cause half a
+// billion findings.
+func (v *verifier) reportGap(cluster string, from, to int) {
 	switch {
 	case from == to:
-		v.finding(cluster, from, "record %d of %s is missing", from, cluster)
+		v.addFinding(cluster, from, "record %d of %s is missing", from, cluster)
 	case from < to:
-		v.finding(cluster, from, "records %d to %d of %s are missing", from, to, cluster)
+		v.addFinding(cluster, from, "records %d to %d of %s are missing", from, to, cluster)
 	}
 }
 
-// times notices two services at work on one cluster at once: each holds its own lease then.
-func (v *verifier) times(before, w written) {
+// checkTimes reports a record that ends before it begins, and reconciles of two lease holders that overlap. An overlap means
+// that two services worked on the cluster at once, each with its own lease.
+func (v *verifier) checkTimes(previous, w hashedRecord) {
 	if w.Ended.Before(w.Began) {
-		v.finding(w.Cluster, w.Sequence, "record %d of %s ended before it began", w.Sequence, w.Cluster)
+		v.addFinding(w.Cluster, w.Sequence, "record %d of %s ended before it began", w.Sequence, w.Cluster)
 	}
-	if before.Sequence > 0 && before.Holder != w.Holder && w.Began.Before(before.Ended) {
-		v.finding(w.Cluster, w.Sequence, "record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
-			w.Sequence, w.Cluster, before.Sequence, w.Holder, before.Holder)
+	if previous.Sequence > 0 && previous.Holder != w.Holder && w.Began.Before(previous.Ended) {
+		v.addFinding(w.Cluster, w.Sequence, "record %d of %s began before record %d ended, and another service wrote it (%s, %s): two worked on the cluster at once",
+			w.Sequence, w.Cluster, previous.Sequence, w.Holder, previous.Holder)
 	}
 }
 
-// order checks the one chain through the records of all clusters. It shows the end of a cluster's
-// chain to be missing, as soon as any cluster has a later record.
-func (v *verifier) order() {
-	named := map[Link]written{}
-	starts := 0
-	for _, w := range v.all() {
+// checkGlobalChain checks the After links, which form one chain through the records of all clusters. They reveal that a
+// cluster's newest records were deleted, as soon as any cluster has a later record.
+func (v *verifier) checkGlobalChain() {
+	successors := map[Link]hashedRecord{}
+	firstRecords := 0
+	for _, w := range v.allRecords() {
 		if w.After == nil {
-			if starts++; starts > 1 {
-				v.finding(w.Cluster, w.Sequence, "record %d of %s says that it is the first of the whole trail, and is not", w.Sequence, w.Cluster)
+			firstRecords++
+			if firstRecords > 1 {
+				v.addFinding(w.Cluster, w.Sequence, "record %d of %s says that it is the first of the whole trail, and is not", w.Sequence, w.Cluster)
 			}
 			continue
 		}
-		if _, there := v.byLink[*w.After]; !there {
-			v.finding(w.After.Cluster, w.After.Sequence, "record %d of %s, after which record %d of %s was written, is missing or was edited",
+		if _, exists := v.byLink[*w.After]; !exists {
+			v.addFinding(w.After.Cluster, w.After.Sequence, "record %d of %s, after which record %d of %s was written, is missing or was edited",
 				w.After.Sequence, w.After.Cluster, w.Sequence, w.Cluster)
 		}
-		if other, fork := named[*w.After]; fork {
-			v.finding(w.Cluster, w.Sequence, "the trail forks: record %d of %s and record %d of %s were both written right after record %d of %s",
+		if other, fork := successors[*w.After]; fork {
+			v.addFinding(w.Cluster, w.Sequence, "the trail forks: record %d of %s and record %d of %s were both written right after record %d of %s",
 				other.Sequence, other.Cluster, w.Sequence, w.Cluster, w.After.Sequence, w.After.Cluster)
 		}
-		named[*w.After] = w
+		successors[*w.After] = w
 	}
-	v.end(named)
+	v.checkLastFile(successors)
 }
 
-func (v *verifier) all() []written {
-	var all []written
+func (v *verifier) allRecords() []hashedRecord {
+	var all []hashedRecord
 	for _, cluster := range slices.Sorted(maps.Keys(v.chains)) {
 		all = append(all, v.chains[cluster]...)
 	}
 	return all
 }
 
-// end compares the last record with what last.json says.
-func (v *verifier) end(named map[Link]written) {
-	data, there := v.trail.Files[last]
-	if !there && len(v.chains) == 0 {
+// checkLastFile checks that last.json is intact and names the only record that has no successor. successors maps each link to
+// the record that was written right after it.
+func (v *verifier) checkLastFile(successors map[Link]hashedRecord) {
+	data, exists := v.trail.Files[lastFile]
+	if !exists && len(v.chains) == 0 {
 		return
 	}
-	var l Link
-	again := []byte(nil)
-	err := json.Unmarshal(data, &l)
+	var last Link
+	reencoded := []byte(nil)
+	err := json.Unmarshal(data, &last)
 	if err == nil {
-		again, err = canonical(l)
+		reencoded, err = marshalCanonical(last)
 	}
-	if err != nil || string(again)+"\n" != string(data) {
-		v.finding("", 0, "%s, which names the last record, is missing or was edited", last)
+	if err != nil || string(reencoded)+"\n" != string(data) {
+		v.addFinding("", 0, "%s, which names the last record, is missing or was edited", lastFile)
 		return
 	}
-	if _, there := v.byLink[l]; !there {
-		v.finding(l.Cluster, l.Sequence, "record %d of %s, the last one written, is missing or was edited", l.Sequence, l.Cluster)
+	if _, exists := v.byLink[last]; !exists {
+		v.addFinding(last.Cluster, last.Sequence, "record %d of %s, the last one written, is missing or was edited", last.Sequence, last.Cluster)
 	}
-	if later, more := named[l]; more {
-		v.finding(later.Cluster, later.Sequence, "record %d of %s was written after the last one that %s names", later.Sequence, later.Cluster, last)
+	if later, hasSuccessor := successors[last]; hasSuccessor {
+		v.addFinding(later.Cluster, later.Sequence, "record %d of %s was written after the last one that %s names", later.Sequence, later.Cluster, lastFile)
 	}
-	for _, w := range v.all() {
-		if _, followed := named[*w.link()]; !followed && *w.link() != l {
-			v.finding(w.Cluster, w.Sequence, "no record was written after record %d of %s, and it is not the last one", w.Sequence, w.Cluster)
+	for _, w := range v.allRecords() {
+		if _, followed := successors[*w.link()]; !followed && *w.link() != last {
+			v.addFinding(w.Cluster, w.Sequence, "no record was written after record %d of %s, and it is not the last one", w.Sequence, w.Cluster)
 		}
 	}
 }
 
-// witnesses compares the records with the lines in the notes of the commits they are about.
-func (v *verifier) witnesses() {
-	type about struct{ commit, cluster string }
-	newest := map[about]written{}
-	for _, w := range v.all() {
-		newest[about{w.Commit, w.Cluster}] = w
+// checkCommitNotes checks that the note of each commit names exactly the newest record of each cluster about that commit.
+func (v *verifier) checkCommitNotes() {
+	type noteKey struct{ commit, cluster string }
+	newest := map[noteKey]hashedRecord{}
+	for _, w := range v.allRecords() {
+		newest[noteKey{w.Commit, w.Cluster}] = w
 	}
 	for _, commit := range slices.Sorted(maps.Keys(v.trail.Notes)) {
 		for text := range strings.Lines(v.trail.Notes[commit]) {
-			l, ok := parseLine(strings.TrimRight(text, "\n"))
+			l, ok := parseNoteLine(strings.TrimRight(text, "\n"))
 			if !ok {
 				continue
 			}
-			key := about{commit, l.Cluster}
-			if w, there := newest[key]; !there || *w.link() != l {
-				v.finding(l.Cluster, l.Sequence, "the note of commit %.12s names record %d of %s, which is missing, was edited, or is not the newest about it", commit, l.Sequence, l.Cluster)
+			key := noteKey{commit, l.Cluster}
+			if w, exists := newest[key]; !exists || *w.link() != l {
+				v.addFinding(l.Cluster, l.Sequence, "the note of commit %.12s names record %d of %s, which is missing, was edited, or is not the newest about it", commit, l.Sequence, l.Cluster)
 			}
 			delete(newest, key)
 		}
 	}
 	for key, w := range newest {
-		v.finding(key.cluster, w.Sequence, "the note of commit %.12s does not name record %d of %s, which is about it", key.commit, w.Sequence, key.cluster)
+		v.addFinding(key.cluster, w.Sequence, "the note of commit %.12s does not name record %d of %s, which is about it", key.commit, w.Sequence, key.cluster)
 	}
 }
 
-func (v *verifier) losses() {
+// reportLosses reports each file that was deleted or changed. Changes of last.json are normal.
+func (v *verifier) reportLosses() {
 	for _, l := range v.trail.Losses {
-		what := "taken away"
+		verb := "taken away"
 		if l.Changed {
-			what = "changed"
+			verb = "changed"
 		}
-		cluster, sequence, ok := place(l.Path)
+		cluster, sequence, ok := parseRecordPath(l.Path)
 		switch {
 		case ok:
-			v.finding(cluster, sequence, "record %d of %s was %s by %s at %s, in the commit %.12s of the notes", sequence, cluster, what, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
-		case l.Path != last || !l.Changed:
-			v.finding("", 0, "%s was %s by %s at %s, in the commit %.12s of the notes", l.Path, what, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
+			v.addFinding(cluster, sequence, "record %d of %s was %s by %s at %s, in the commit %.12s of the notes", sequence, cluster, verb, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
+		case l.Path != lastFile || !l.Changed:
+			v.addFinding("", 0, "%s was %s by %s at %s, in the commit %.12s of the notes", l.Path, verb, l.By, l.When.UTC().Format(time.RFC3339), l.Commit)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func aRecord(cluster string, n int) Record {
 		Began: morning.Add(time.Duration(n) * time.Minute), Ended: morning.Add(time.Duration(n)*time.Minute + 30*time.Second),
 		Steps: []Step{{Ref: "vpc/" + cluster, Effect: "create", State: "done", Milliseconds: int64(n), Requests: []Request{{Operation: "CreateVpc", ID: fmt.Sprint("id-", n)}},
 			Quorum: &Quorum{Cluster: "main", Answer: "proceed", Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}}},
-	}.tidy()
+	}.normalize()
 }
 
 // trailOf is a trail of several clusters, written in turn.
@@ -167,7 +167,7 @@ func forge(t *testing.T, whole Trail, cluster string, from int, edit func(*Recor
 	b := whole.copy()
 	previous := ""
 	for n := from; b.Files[recordPath(cluster, n)] != nil; n++ {
-		r, err := decode(bytes.TrimSuffix(b.Files[recordPath(cluster, n)], []byte("\n")))
+		r, err := decodeRecord(bytes.TrimSuffix(b.Files[recordPath(cluster, n)], []byte("\n")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -181,9 +181,9 @@ func forge(t *testing.T, whole Trail, cluster string, from int, edit func(*Recor
 			t.Fatal(err)
 		}
 		b.Files[recordPath(cluster, n)] = append(data, '\n')
-		old := *written{r, hash(bytes.TrimSuffix(whole.Files[recordPath(cluster, n)], []byte("\n")))}.link()
-		previous = hash(data)
-		b.Notes[r.Commit] = strings.ReplaceAll(b.Notes[r.Commit], line(old), line(Link{cluster, n, previous}))
+		old := *hashedRecord{r, sha256Hex(bytes.TrimSuffix(whole.Files[recordPath(cluster, n)], []byte("\n")))}.link()
+		previous = sha256Hex(data)
+		b.Notes[r.Commit] = strings.ReplaceAll(b.Notes[r.Commit], formatNoteLine(old), formatNoteLine(Link{cluster, n, previous}))
 	}
 	return b
 }
@@ -245,7 +245,7 @@ func TestFindingsAreSentences(t *testing.T) {
 		"a fork": {func(b Trail) Trail {
 			return forge(t, b, "ha.example.com", 5, func(r *Record) { r.After = &Link{"ha.example.com", 4, ""} })
 		}, "record 4 of ha.example.com, after which record 5 of ha.example.com was written, is missing or was edited"},
-		"no end": {func(b Trail) Trail { delete(b.Files, last); return b }, "audit/last.json, which names the last record, is missing or was edited"},
+		"no end": {func(b Trail) Trail { delete(b.Files, lastFile); return b }, "audit/last.json, which names the last record, is missing or was edited"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found := c.mutate(whole.copy()).Verify()
@@ -292,7 +292,7 @@ func TestRecordsAreBoundedAndPrintable(t *testing.T) {
 	for range 600 {
 		r.Steps = append(r.Steps, r.Steps[0])
 	}
-	r = r.tidy()
+	r = r.normalize()
 	if len(r.Steps) != maxSteps || r.Omitted != 101 || len([]rune(r.Reason)) > maxText || r.Author != "Ada" {
 		t.Errorf("%d steps, %d omitted, a reason of %d, author %q", len(r.Steps), r.Omitted, len(r.Reason), r.Author)
 	}
@@ -300,7 +300,7 @@ func TestRecordsAreBoundedAndPrintable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := decode(data); err != nil {
+	if _, err := decodeRecord(data); err != nil {
 		t.Errorf("what was written cannot be read: %v", err)
 	}
 }
@@ -311,7 +311,7 @@ func TestFoldersAreFilledToAThousand(t *testing.T) {
 		if name != "audit/records/ha.example.com/"+want+".json" {
 			t.Errorf("record %d is %s", sequence, name)
 		}
-		if cluster, n, ok := place(name); !ok || cluster != "ha.example.com" || n != sequence {
+		if cluster, n, ok := parseRecordPath(name); !ok || cluster != "ha.example.com" || n != sequence {
 			t.Errorf("%s is record %d of %s", name, n, cluster)
 		}
 	}
@@ -333,7 +333,7 @@ func TestFoldersAreFilledToAThousand(t *testing.T) {
 // FuzzVerify holds that no bytes whatever make Verify panic, or pass for a record.
 func FuzzVerify(f *testing.F) {
 	f.Add([]byte(`{"format":1}`), "audit/records/a.b/00000/001.json")
-	f.Add([]byte(`{}`), last)
+	f.Add([]byte(`{}`), lastFile)
 	f.Fuzz(func(t *testing.T, data []byte, name string) {
 		trail := Trail{Files: map[string][]byte{name: data}, Notes: map[string]string{strings.Repeat("a", 40): string(data)}}
 		if len(trail.Verify()) == 0 {

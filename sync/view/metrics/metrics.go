@@ -1,7 +1,7 @@
-// Package metrics answers: how has the service been doing, in numbers?
+// Package metrics exports the service's Prometheus metrics.
 //
-// Start with [New], which has every metric by name. The table of docs/reference/metrics.md is written from it. The
-// values of all labels come from fixed lists, except for the names of clusters, repositories, accounts and regions.
+// Start with [New], which defines the metrics. The table in docs/reference/metrics.md is generated from them. All label values
+// come from fixed lists, except for the names of clusters, repositories, accounts and regions.
 package metrics
 
 import (
@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// Metrics are those of one service. The methods may be called from many goroutines at once.
+// Metrics holds the Prometheus metrics of one service. It is safe for concurrent use.
 type Metrics struct {
 	registry *prometheus.Registry
 
@@ -28,70 +28,70 @@ type Metrics struct {
 	steps            *prometheus.CounterVec
 	waits            *prometheus.CounterVec
 	health           *prometheus.GaugeVec
-	expected         *prometheus.GaugeVec
-	margin           *prometheus.GaugeVec
-	unhealthy        *prometheus.GaugeVec
+	healthExpected   *prometheus.GaugeVec
+	quorumMargin     *prometheus.GaugeVec
+	unhealthyMembers *prometheus.GaugeVec
 	backup           *prometheus.GaugeVec
 	verification     *prometheus.GaugeVec
 	certificate      *prometheus.GaugeVec
-	calls            *prometheus.CounterVec
-	throttles        *prometheus.CounterVec
+	awsCalls         *prometheus.CounterVec
+	awsThrottles     *prometheus.CounterVec
 	rateLimit        *prometheus.GaugeVec
 	rateLimitWait    *prometheus.CounterVec
 	drift            *prometheus.GaugeVec
 	images           *prometheus.GaugeVec
 	stopped          *prometheus.GaugeVec
-	notices          *prometheus.CounterVec
-	unpushed         *prometheus.GaugeVec
+	notifications    *prometheus.CounterVec
+	unpushedRecords  *prometheus.GaugeVec
 	leading          prometheus.Gauge
 	etcd             etcdMetrics
-	// of are those with a label for the cluster.
-	of []*prometheus.MetricVec
+	// perCluster lists the metrics that have a "cluster" label.
+	perCluster []*prometheus.MetricVec
 
 	mu     sync.Mutex
 	spools []Spool
 }
 
-// Spool is where statuses wait to be posted.
+// A Spool is a queue of commit statuses that have not been posted to the Git host yet.
 type Spool interface{ Len() int }
 
-// reconcileBuckets are in seconds: a check that finds nothing takes one or two, and a reconcile never waits.
+// reconcileBuckets are in seconds. A reconcile without changes takes one or two, and no reconcile waits for instances.
 var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 
-// New makes the metrics, and those of the process and of Go's runtime.
+// New creates and registers all metrics, including those of the process and the Go runtime.
 func New(version string) *Metrics {
 	m := &Metrics{
 		registry:         prometheus.NewRegistry(),
-		reconciles:       counter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
+		reconciles:       newCounter("reconciles_total", "Number of reconciles, by outcome.", "cluster", "outcome"),
 		reconcileSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_reconcile_seconds", Help: "Duration of reconciles. A reconcile does not wait for instances, so a duration of minutes means that AWS is slow.", Buckets: reconcileBuckets}, []string{"cluster"}),
-		converged:        gauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
-		due:              gauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
-		sync:             gauge("sync", "1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.", "cluster", "state"),
-		steps:            counter("steps_total", "Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.", "effect", "outcome"),
-		waits:            counter("waits_total", "Number of times a reconcile had to wait, by condition code.", "reason"),
-		health:           gauge("health", "1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.", "cluster", "state"),
-		expected:         gauge("health_expected", "1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.", "cluster"),
-		margin:           gauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
-		unhealthy:        gauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
-		backup:           gauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
-		verification:     gauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
-		certificate:      gauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
-		calls:            counter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
-		throttles:        counter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
-		rateLimit:        gauge("aws_rate_limit", "Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.", "account", "region", "family"),
-		rateLimitWait:    counter("aws_rate_limit_wait_seconds_total", "Time that requests waited for Quorate's own rate limit.", "account", "region", "family"),
-		drift:            gauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
-		images:           gauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
-		stopped:          gauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
-		notices:          counter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
-		unpushed:         gauge("audit_records_unpushed", "Audit records that the last push to Git failed to deliver. The label is empty if the service watches one repository.", "repository"),
+		converged:        newGauge("converged_timestamp_seconds", "Last time the cluster was healthy and matched its manifests.", "cluster"),
+		due:              newGauge("due_timestamp_seconds", "Time by which the next reconcile of the cluster is due.", "cluster"),
+		sync:             newGauge("sync", "1 for the state of the cluster's sync: Synced, Progressing, Waiting, Blocked, Paused or Failed.", "cluster", "state"),
+		steps:            newCounter("steps_total", "Number of plan steps started, by effect and by outcome: done, waiting, failed or refused.", "effect", "outcome"),
+		waits:            newCounter("waits_total", "Number of times a reconcile had to wait, by condition code.", "reason"),
+		health:           newGauge("health", "1 for the state of the cluster's health: Healthy, Degraded, Down or Unknown.", "cluster", "state"),
+		healthExpected:   newGauge("health_expected", "1 if the cluster is not healthy for a planned reason, such as its creation, a stop or a restore.", "cluster"),
+		quorumMargin:     newGauge("quorum_margin", "Number of etcd members that can fail before quorum is lost: 1 in a healthy cluster of three, 0 if none can, negative if quorum is lost.", "cluster", "etcd"),
+		unhealthyMembers: newGauge("etcd_unhealthy_members", "Number of voting etcd members that are unhealthy or whose health is unknown.", "cluster", "etcd"),
+		backup:           newGauge("backup_timestamp_seconds", "Time of the latest etcd backup or snapshot, or 0 if there is none.", "cluster", "etcd"),
+		verification:     newGauge("backup_verification", "1 for the result of the latest verification of the cluster's backups: off, pending, verified, failed or corrupt.", "cluster", "result"),
+		certificate:      newGauge("certificate_end_timestamp_seconds", "Earliest certificate expiry time, by type: api-server or authority.", "cluster", "certificate"),
+		awsCalls:         newCounter("aws_calls_total", "Number of completed AWS requests, including retries.", "service", "operation"),
+		awsThrottles:     newCounter("aws_throttles_total", "Number of requests that AWS throttled.", "service", "operation"),
+		rateLimit:        newGauge("aws_rate_limit", "Requests per second that Quorate allows itself. It falls when AWS throttles, and recovers within a minute.", "account", "region", "family"),
+		rateLimitWait:    newCounter("aws_rate_limit_wait_seconds_total", "Time that requests waited for Quorate's own rate limit.", "account", "region", "family"),
+		drift:            newGauge("drift_changes", "Number of drifted resources, by the risk of correcting them: metadata, in-place, rolling, quorum-affecting or destructive.", "cluster", "class"),
+		images:           newGauge("image_groups", "Number of instance groups, by the state of their AMI: outdated if the image name resolves to a newer AMI, deregistered if it can no longer be launched.", "cluster", "state"),
+		stopped:          newGauge("stopped", "1 if the cluster was stopped on purpose through its manifests.", "cluster"),
+		notifications:    newCounter("notifications_total", "Number of notifications, by outcome: sent or given-up.", "service", "outcome"),
+		unpushedRecords:  newGauge("audit_records_unpushed", "Audit records that the last push to Git failed to deliver. The label is empty if the service watches one repository.", "repository"),
 		leading:          prometheus.NewGauge(prometheus.GaugeOpts{Name: "quorate_leading", Help: "1 if this replica is the leader, 0 if it is a standby."}),
 	}
-	build := gauge("build_info", "Always 1. The label has Quorate's version.", "version")
+	build := newGauge("build_info", "Always 1. The label has Quorate's version.", "version")
 	build.WithLabelValues(version).Set(1)
-	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.spooled)
-	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.expected, m.margin, m.unhealthy, m.backup, m.verification, m.certificate,
-		m.calls, m.throttles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notices, m.unpushed, m.leading, build, spooled,
+	spooled := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_statuses_spooled", Help: "Number of commit statuses queued for the Git host."}, m.countSpooledStatuses)
+	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers, m.backup, m.verification, m.certificate,
+		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notifications, m.unpushedRecords, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	for command := range kopsbin.Runs() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
@@ -99,35 +99,35 @@ func New(version string) *Metrics {
 			ConstLabels: prometheus.Labels{"command": command},
 		}, func() float64 { return float64(kopsbin.Runs()[command]) }))
 	}
-	m.of = []*prometheus.MetricVec{
-		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.expected.MetricVec, m.margin.MetricVec,
-		m.unhealthy.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
+	m.perCluster = []*prometheus.MetricVec{
+		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec,
+		m.unhealthyMembers.MetricVec, m.backup.MetricVec, m.verification.MetricVec, m.certificate.MetricVec, m.drift.MetricVec, m.images.MetricVec, m.stopped.MetricVec,
 	}
 	m.addEtcdMetrics()
 	return m
 }
 
-func counter(name, help string, labels ...string) *prometheus.CounterVec {
+func newCounter(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_" + name, Help: help}, labels)
 }
 
-func gauge(name, help string, labels ...string) *prometheus.GaugeVec {
+func newGauge(name, help string, labels ...string) *prometheus.GaugeVec {
 	return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "quorate_" + name, Help: help}, labels)
 }
 
-// Handler answers Prometheus.
+// Handler returns the handler that Prometheus scrapes.
 func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
 }
 
-// Watch names the spools whose waiting statuses are counted at each scrape.
+// Watch sets the spools whose queued statuses are counted at each scrape.
 func (m *Metrics) Watch(all ...Spool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spools = all
 }
 
-func (m *Metrics) spooled() float64 {
+func (m *Metrics) countSpooledStatuses() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sum := 0
@@ -137,40 +137,39 @@ func (m *Metrics) spooled() float64 {
 	return float64(sum)
 }
 
-// Called counts a request to AWS, by the SDK's names of service and operation: those that this program uses.
+// Called counts one request to AWS. service and operation are the SDK's names.
 func (m *Metrics) Called(service, operation string, throttled bool) {
-	m.calls.WithLabelValues(service, operation).Inc()
-	throttles := m.throttles.WithLabelValues(service, operation)
+	m.awsCalls.WithLabelValues(service, operation).Inc()
+	throttles := m.awsThrottles.WithLabelValues(service, operation)
 	if throttled {
 		throttles.Inc()
 	}
 }
 
-// RecordRateLimit counts how long a request waited for a limiter, and sets its limit in requests per second.
+// RecordRateLimit adds the time that a request waited for a rate limiter, and sets the limit in requests per second.
 func (m *Metrics) RecordRateLimit(account, region, family string, limit float64, waited time.Duration) {
 	m.rateLimit.WithLabelValues(account, region, family).Set(limit)
 	m.rateLimitWait.WithLabelValues(account, region, family).Add(waited.Seconds())
 }
 
-// Leads says whether this service works now. Who stands by knows nothing of clusters any more.
-func (m *Metrics) Leads(now bool) {
-	m.leading.Set(number(now))
-	if !now {
-		m.unpushed.Reset()
+// Leads records whether this replica is the leader. A standby drops its cluster and audit metrics, which would go stale.
+func (m *Metrics) Leads(isLeader bool) {
+	m.leading.Set(boolToFloat(isLeader))
+	if isLeader {
+		return
 	}
-	for _, vec := range m.of {
-		if !now {
-			vec.Reset()
-		}
+	m.unpushedRecords.Reset()
+	for _, vec := range m.perCluster {
+		vec.Reset()
 	}
 }
 
-// Backup keeps when an etcd cluster was last copied; never, if taken is zero.
+// Backup sets the time of an etcd cluster's latest backup. A zero time means that there is none, and is exported as 0.
 func (m *Metrics) Backup(cluster, etcd string, taken time.Time) {
 	m.backup.WithLabelValues(cluster, etcd).Set(float64(max(taken.Unix(), 0)))
 }
 
-// SetBackupVerification replaces the result of a cluster. An empty one removes it.
+// SetBackupVerification sets the result of the cluster's latest backup verification. An empty result removes the series.
 func (m *Metrics) SetBackupVerification(cluster, result string) {
 	for _, known := range []string{"off", "pending", "verified", "failed", "corrupt"} {
 		if known == result {
@@ -181,21 +180,21 @@ func (m *Metrics) SetBackupVerification(cluster, result string) {
 	}
 }
 
-// Certificate keeps when the first certificate of a sort ends.
-func (m *Metrics) Certificate(cluster, sort string, ends time.Time) {
-	m.certificate.WithLabelValues(cluster, sort).Set(float64(ends.Unix()))
+// Certificate sets the earliest expiry time among the cluster's certificates of one type.
+func (m *Metrics) Certificate(cluster, certificateType string, expires time.Time) {
+	m.certificate.WithLabelValues(cluster, certificateType).Set(float64(expires.Unix()))
 }
 
-// SetUnpushedAuditRecords is called after each push of a repository's audit log.
+// SetUnpushedAuditRecords sets the number of audit records that the last push to the repository failed to deliver.
 func (m *Metrics) SetUnpushedAuditRecords(repository string, records int) {
-	m.unpushed.WithLabelValues(repository).Set(float64(records))
+	m.unpushedRecords.WithLabelValues(repository).Set(float64(records))
 }
 
-// Notified counts a notification to a service, such as "slack": sent, or given up.
+// Notified counts a notification to a service such as "slack". sent is false if Quorate gave up on it.
 func (m *Metrics) Notified(service string, sent bool) {
 	outcome := "sent"
 	if !sent {
 		outcome = "given-up"
 	}
-	m.notices.WithLabelValues(service, outcome).Inc()
+	m.notifications.WithLabelValues(service, outcome).Inc()
 }

@@ -132,7 +132,7 @@ func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
 		status.OutcomeFailed:    {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
 		status.OutcomeConverged: {},
 		status.OutcomeChanged:   {Planned: reconcile.Planned{Plan: some}, Report: acted},
-		status.OutcomeWaiting:   {Report: apply.Report{Settling: []condition.Condition{condition.Of(condition.GroupStarts)}}},
+		status.OutcomeWaiting:   {Report: apply.Report{Settling: []condition.Condition{condition.Of(condition.GroupShort)}}},
 	} {
 		if got := statusOf(r).Reconcile.Outcome; got != want {
 			t.Errorf("%s, want %s: %+v", got, want, r)
@@ -148,13 +148,13 @@ func TestStepsAndMarginsOfAReconcileAreCounted(t *testing.T) {
 		"rolls that wait":         {testutil.ToFloat64(m.steps.WithLabelValues("roll", "waiting")), 1},
 		"rolls that were refused": {testutil.ToFloat64(m.steps.WithLabelValues("roll", "refused")), 1},
 		"waits for the gate":      {testutil.ToFloat64(m.waits.WithLabelValues("EtcdHealthUnknown")), 2},
-		"margin of a whole one":   {testutil.ToFloat64(m.margin.WithLabelValues(ha, "main")), 1},
-		"margin without quorum":   {testutil.ToFloat64(m.margin.WithLabelValues(ha, "events")), -1},
-		"without quorum":          {testutil.ToFloat64(m.unhealthy.WithLabelValues(ha, "events")), 2},
+		"margin of a whole one":   {testutil.ToFloat64(m.quorumMargin.WithLabelValues(ha, "main")), 1},
+		"margin without quorum":   {testutil.ToFloat64(m.quorumMargin.WithLabelValues(ha, "events")), -1},
+		"without quorum":          {testutil.ToFloat64(m.unhealthyMembers.WithLabelValues(ha, "events")), 2},
 		"converged at":            {testutil.ToFloat64(m.converged.WithLabelValues(ha)), float64(noon.Unix())},
 		"due at":                  {testutil.ToFloat64(m.due.WithLabelValues(ha)), float64(noon.Unix() + 60)},
-		"throttled":               {testutil.ToFloat64(m.throttles.WithLabelValues("EC2", "DescribeVpcs")), 1},
-		"spooled":                 {m.spooled(), 3},
+		"throttled":               {testutil.ToFloat64(m.awsThrottles.WithLabelValues("EC2", "DescribeVpcs")), 1},
+		"spooled":                 {m.countSpooledStatuses(), 3},
 	} {
 		if c.got != c.want {
 			t.Errorf("%s: %v, want %v", name, c.got, c.want)
@@ -166,7 +166,7 @@ func TestHealthThatWasNotRefreshedHasNoSeries(t *testing.T) {
 	m := used(t)
 	m.SetStatus(status.NotReconciled(ha))
 	down, unknown := testutil.ToFloat64(m.health.WithLabelValues(ha, "Down")), testutil.ToFloat64(m.health.WithLabelValues(ha, "Unknown"))
-	if series := testutil.CollectAndCount(m.margin) + testutil.CollectAndCount(m.unhealthy); down != 0 || unknown != 1 || series != 0 {
+	if series := testutil.CollectAndCount(m.quorumMargin) + testutil.CollectAndCount(m.unhealthyMembers); down != 0 || unknown != 1 || series != 0 {
 		t.Errorf("Down is %v and Unknown %v, with %d series of etcd", down, unknown, series)
 	}
 }
@@ -217,7 +217,7 @@ func TestAClusterThatIsGoneTakesItsSeriesWithIt(t *testing.T) {
 func TestEveryLabelButThatOfClustersIsBounded(t *testing.T) {
 	known := map[string]bool{"in-place": true}
 	for _, risk := range slices.DeleteFunc(diff.Risks(), func(r diff.Risk) bool { return r == diff.RiskSecurity }) {
-		known[label(risk.String())] = true
+		known[toLabelValue(risk.String())] = true
 	}
 	families, err := used(t).registry.Gather()
 	if err != nil {

@@ -11,35 +11,35 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// SetStatus shows the two axes of a cluster's status, and the quorum of its etcd clusters.
+// SetStatus updates the gauges for a cluster's health, sync state and etcd quorum.
 func (m *Metrics) SetStatus(s status.Status) {
 	for _, state := range health.States() {
-		m.health.WithLabelValues(s.Name, string(state)).Set(number(state == s.Health.State))
+		m.health.WithLabelValues(s.Name, string(state)).Set(boolToFloat(state == s.Health.State))
 	}
 	for _, state := range status.Syncs() {
-		m.sync.WithLabelValues(s.Name, string(state)).Set(number(state == s.Sync))
+		m.sync.WithLabelValues(s.Name, string(state)).Set(boolToFloat(state == s.Sync))
 	}
-	m.expected.WithLabelValues(s.Name).Set(number(s.Health.Expected))
+	m.healthExpected.WithLabelValues(s.Name).Set(boolToFloat(s.Health.Expected))
 	if len(s.Health.Etcd) == 0 { // an old value would read as healthy
-		m.margin.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
-		m.unhealthy.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
+		m.quorumMargin.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
+		m.unhealthyMembers.DeletePartialMatch(prometheus.Labels{"cluster": s.Name})
 	}
 	for _, q := range s.Health.Etcd {
-		m.margin.WithLabelValues(s.Name, q.Name).Set(float64(q.Margin()))
-		m.unhealthy.WithLabelValues(s.Name, q.Name).Set(float64(q.Voters - q.Healthy))
+		m.quorumMargin.WithLabelValues(s.Name, q.Name).Set(float64(q.Margin()))
+		m.unhealthyMembers.WithLabelValues(s.Name, q.Name).Set(float64(q.Voters - q.Healthy))
 	}
 }
 
-// Reconciled counts a reconcile that ended at now. The next begins when it is due, or earlier.
+// Reconciled updates the metrics after a reconcile that ended at now. due is the latest time at which the next one starts.
 func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.Time) {
 	cluster := s.Name
 	r := s.Reconcile
 	m.reconciles.WithLabelValues(cluster, string(r.Outcome)).Inc()
 	m.reconcileSeconds.WithLabelValues(cluster).Observe(took.Seconds())
 	m.due.WithLabelValues(cluster).Set(float64(due.Unix()))
-	m.etcd.record(cluster, r)
+	m.etcd.recordReconcile(cluster, r)
 	if r.Observed {
-		m.stopped.WithLabelValues(cluster).Set(number(r.Stopped))
+		m.stopped.WithLabelValues(cluster).Set(boolToFloat(r.Stopped))
 	}
 	if r.Outcome == status.OutcomeLocked || r.Outcome == status.OutcomeError {
 		return
@@ -55,25 +55,25 @@ func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.
 	}
 	for _, risk := range diff.Risks() {
 		if risk != diff.RiskNothing && risk != diff.RiskSecurity {
-			m.drift.WithLabelValues(cluster, label(risk.String())).Set(float64(r.Drift[risk]))
+			m.drift.WithLabelValues(cluster, toLabelValue(risk.String())).Set(float64(r.Drift[risk]))
 		}
 	}
 	m.images.WithLabelValues(cluster, "outdated").Set(float64(r.Images.Outdated))
 	m.images.WithLabelValues(cluster, "deregistered").Set(float64(r.Images.Deregistered))
 }
 
-func label(words string) string { return strings.ReplaceAll(words, " ", "-") }
+func toLabelValue(words string) string { return strings.ReplaceAll(words, " ", "-") }
 
-func number(is bool) float64 {
-	if is {
+func boolToFloat(value bool) float64 {
+	if value {
 		return 1
 	}
 	return 0
 }
 
-// Forget lets go of a cluster that is no more.
+// Forget removes all series of a cluster that is no longer managed.
 func (m *Metrics) Forget(cluster string) {
-	for _, vec := range m.of {
+	for _, vec := range m.perCluster {
 		vec.DeletePartialMatch(prometheus.Labels{"cluster": cluster})
 	}
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/wneessen/go-mail"
 )
 
-// mailer sends e-mail through one server.
-type mailer struct {
+// mailReceiver sends email through one SMTP server.
+type mailReceiver struct {
 	host    string
 	options []mail.Option
 	from    string
 	to      []string
 }
 
-// newMail reads smtps://user:password@host:465/?from=a@example.com&to=b@example.com,c@example.com. With smtp,
-// the connection is encrypted by STARTTLS; a relay on this instance that cannot do so needs tls=none.
-func newMail(u *url.URL) (Receiver, error) {
+// newMailReceiver parses a URL such as smtps://user:password@host:465/?from=a@example.com&to=b@example.com,c@example.com. The
+// scheme smtp requires STARTTLS. For a local relay without TLS, add tls=none.
+func newMailReceiver(u *url.URL) (Receiver, error) {
 	query := u.Query()
-	m := mailer{host: u.Hostname(), from: query.Get("from"), to: strings.Split(query.Get("to"), ",")}
+	m := mailReceiver{host: u.Hostname(), from: query.Get("from"), to: strings.Split(query.Get("to"), ",")}
 	if m.from == "" || query.Get("to") == "" {
 		return nil, errors.New("an email receiver needs from and to behind a question mark")
 	}
-	m.options = []mail.Option{mail.WithTimeout(sendLimit)}
+	m.options = []mail.Option{mail.WithTimeout(sendTimeout)}
 	port := 587
 	switch {
 	case u.Scheme == "smtps":
@@ -51,20 +51,20 @@ func newMail(u *url.URL) (Receiver, error) {
 	if password, set := u.User.Password(); set {
 		m.options = append(m.options, mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover), mail.WithUsername(u.User.Username()), mail.WithPassword(password))
 	}
-	if _, err := m.message(Notice{}); err != nil {
+	if _, err := m.buildMessage(Notice{}); err != nil {
 		return nil, errors.New("from or to of an email receiver is no address")
 	}
 	return m, nil
 }
 
-func (m mailer) Service() string { return "email" }
+func (m mailReceiver) Service() string { return "email" }
 
-func (m mailer) message(n Notice) (*mail.Msg, error) {
+func (m mailReceiver) buildMessage(n Notice) (*mail.Msg, error) {
 	message := mail.NewMsg()
 	if err := errors.Join(message.From(m.from), message.To(m.to...)); err != nil {
 		return nil, err
 	}
-	title, body := n.text()
+	title, body := n.formatText()
 	if n.URL != "" {
 		body += "\n\n" + n.URL
 	}
@@ -73,9 +73,9 @@ func (m mailer) message(n Notice) (*mail.Msg, error) {
 	return message, nil
 }
 
-// Send hands the message over to the server; what becomes of it then is the server's to tell.
-func (m mailer) Send(ctx context.Context, n Notice) error {
-	message, err := m.message(n)
+// Send submits the message to the SMTP server. It does not learn whether the server delivers it.
+func (m mailReceiver) Send(ctx context.Context, n Notice) error {
+	message, err := m.buildMessage(n)
 	if err != nil {
 		return fmt.Errorf("email: %w: no message can be made of it", ErrRefused)
 	}

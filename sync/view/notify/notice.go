@@ -1,7 +1,7 @@
-// Package notify sends the changes of a cluster's status, and the ends of its rollouts, to operators.
+// Package notify notifies operators when a cluster's status changes, and when a rollout starts or ends.
 //
-// [status.Incidents] decides what is news. A [Notifier] remembers that across restarts, and delivers it. receivers.go lists
-// the kinds of receivers. Their addresses are secrets, and are in no error and no log.
+// [status.Incidents] decides which changes are worth a notification. A [Notifier] saves that state across restarts, and delivers
+// the notifications. receivers.go lists the types of receivers. Their URLs are secrets, and never appear in errors or logs.
 package notify
 
 import (
@@ -15,8 +15,8 @@ import (
 // Kind is why a notification is sent: a [status.EventKind], [Started] or [Finished].
 type Kind = status.EventKind
 
-// runbook is the page for the person on call.
-const runbook = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md"
+// runbookURL is the on-call guide, to which every notification links.
+const runbookURL = "https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md"
 
 // A Notice is the content of a notification.
 type Notice struct {
@@ -24,32 +24,32 @@ type Notice struct {
 	Kind             Kind
 	Code             condition.Code
 	Sentence, Remedy string
-	// Since is when it was first seen, and Over when it was no more; Over is zero but for Recovered and Finished.
+	// Since is when the event began, and Over is when it ended. Over is set only for [status.EventRecovered] and [Finished].
 	Since, Over time.Time
-	// URL is that of a page that tells more; empty if there is none.
+	// URL links to the web UI. It is empty if the UI has no public URL.
 	URL string
-	// Rollout is set for Started, Finished and Halted.
+	// Rollout is set for [Started], [Finished] and [status.EventHalted].
 	Rollout Rollout `json:",omitzero"`
 }
 
-// A queuedNotice is a notice that a receiver has not taken yet.
+// A queuedNotice is a notice that has not been delivered to a receiver yet.
 type queuedNotice struct {
 	Notice Notice    `json:"notice"`
 	Queued time.Time `json:"queuedAt"`
 }
 
-// savedState is the document of a Notifier. That a cause was notified and that the notice must be sent are one
-// write, so that no crash comes in between.
+// savedState is the state document of a [Notifier]. Incidents and queued notices are saved in one write, so that a crash cannot
+// mark an incident as notified and lose its notice.
 type savedState struct {
 	Clusters map[string]status.Incidents `json:"clusters"`
-	Outbox   map[string][]queuedNotice   `json:"outbox"` // by the names of receivers
+	Outbox   map[string][]queuedNotice   `json:"outbox"` // by outboxKey
 }
 
-// load reads what an earlier process saved. A damaged document costs a repeated notification.
-func load(doc *state.Document) savedState {
-	var k savedState
-	if doc.Load(&k) != nil || k.Clusters == nil || k.Outbox == nil {
+// loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.
+func loadState(doc *state.Document) savedState {
+	var saved savedState
+	if doc.Load(&saved) != nil || saved.Clusters == nil || saved.Outbox == nil {
 		return savedState{map[string]status.Incidents{}, map[string][]queuedNotice{}}
 	}
-	return k
+	return saved
 }

@@ -18,73 +18,73 @@ import (
 )
 
 const (
-	// queued bounds the notices that wait for a receiver; one that is away for longer gets the newest.
-	queued = 100
-	// pauses between attempts double from the first to the longest, for as long as trying.
-	firstPause   = time.Second
-	longestPause = 5 * time.Minute
-	trying       = 24 * time.Hour
-	// sendLimit bounds one attempt, and lastLimit what is still sent when the service stops.
-	sendLimit = 10 * time.Second
-	lastLimit = 10 * time.Second
+	// maxQueued limits the queue of each receiver. After a long outage, a receiver gets only the newest notices.
+	maxQueued = 100
+	// The delay between attempts doubles from initialBackoff up to maxBackoff. A notice is dropped after maxRetryAge.
+	initialBackoff = time.Second
+	maxBackoff     = 5 * time.Minute
+	maxRetryAge    = 24 * time.Hour
+	// sendTimeout limits one attempt. shutdownTimeout limits the final round of deliveries when the service stops.
+	sendTimeout     = 10 * time.Second
+	shutdownTimeout = 10 * time.Second
 )
 
-// A Receiver takes notices. Its errors name nothing secret.
+// A Receiver delivers notices to one destination. Its errors contain no secrets.
 type Receiver interface {
-	// Service is its make in one word, such as "slack".
+	// Service returns the type of the receiver, such as "slack".
 	Service() string
-	// Send returns an error that is [ErrRefused] if trying again is of no use.
+	// Send makes one attempt. The error wraps [ErrRefused] if retrying cannot help.
 	Send(ctx context.Context, n Notice) error
 }
 
-// ErrRefused says that a receiver will never take a notice as it is sent.
+// ErrRefused means that a receiver has rejected a notice permanently.
 var ErrRefused = errors.New("refused")
 
-// Config is what a [Notifier] works with.
+// Config configures a [Notifier].
 type Config struct {
 	Receivers []Receiver
-	// State holds what was sent and what must still be sent, over restarts.
+	// State stores the open incidents and the undelivered notices across restarts.
 	State *state.Document
-	// Page is the address of the page about a commit of a cluster; nil if there are none.
+	// Page, if set, returns the URL of the web UI's page for a cluster and a commit.
 	Page func(cluster, commit string) string
-	// Rollout, if set, is the latest rollout of a cluster, or zero.
+	// Rollout, if set, returns the cluster's latest rollout, or a zero record if it has none.
 	Rollout func(cluster string) rollouts.Record
-	// Told, if set, hears what became of each notice at each receiver.
+	// Told, if set, is called once for each notice and receiver, when the notice has been sent or has failed for good.
 	Told func(service string, sent bool)
 	Log  *slog.Logger
 }
 
-// A Notifier sends notifications. Its methods may be called from many goroutines at once; only one [Notifier.Run] may
-// run.
+// A Notifier queues and delivers notifications. It is safe for concurrent use, but only one [Notifier.Run] may be active.
 type Notifier struct {
 	cfg  Config
-	wake chan struct{} // holds one if there is something new to send
+	wake chan struct{} // signals Run that a notice was queued
 
 	mu    sync.Mutex
 	saved savedState
 }
 
-// New takes up what an earlier process remembered, and what it could not send.
+// New returns a Notifier with the state that an earlier process saved. It drops the queues of receivers that are no longer
+// configured.
 func New(c Config) *Notifier {
 	if c.Told == nil {
 		c.Told = func(string, bool) {}
 	}
-	k := load(c.State)
-	var names []string
+	restored := loadState(c.State)
+	var keys []string
 	for i, r := range c.Receivers {
-		names = append(names, name(i, r))
+		keys = append(keys, outboxKey(i, r))
 	}
-	maps.DeleteFunc(k.Outbox, func(name string, _ []queuedNotice) bool { return !slices.Contains(names, name) })
-	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: k}
+	maps.DeleteFunc(restored.Outbox, func(key string, _ []queuedNotice) bool { return !slices.Contains(keys, key) })
+	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: restored}
 }
 
-// Observe takes every status of a cluster, and returns its events. It does not wait for their delivery, but they are saved
-// when it returns.
+// Observe must be called with every new status of a cluster. It queues a notice for each resulting event, and returns the
+// events. It saves the queue, but does not wait for delivery.
 func (n *Notifier) Observe(s status.Status) []status.Event {
 	var halted Rollout
 	if s.Operation.Halted && n.cfg.Rollout != nil {
 		if record := n.cfg.Rollout(s.Name); record.State == rollouts.Halted {
-			halted = rolloutOf(record)
+			halted = summarizeRollout(record)
 		}
 	}
 	n.mu.Lock()
@@ -108,27 +108,27 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		}
 		n.enqueue(notice)
 	}
-	n.save()
+	n.saveState()
 	return events
 }
 
-// Forget drops the open problems of a cluster that is no longer managed.
+// Forget drops the open incidents of a cluster that is no longer managed.
 func (n *Notifier) Forget(cluster string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.saved.Clusters, cluster)
-	n.save()
+	n.saveState()
 }
 
-// enqueue makes place by giving up the oldest.
+// enqueue adds a notice to the queue of each receiver, and wakes Run. A full queue drops its oldest notice. n.mu must be locked.
 func (n *Notifier) enqueue(notice Notice) {
 	for i, r := range n.cfg.Receivers {
-		waiting := append(n.saved.Outbox[name(i, r)], queuedNotice{notice, time.Now()})
-		if len(waiting) > queued {
-			n.cfg.Log.Warn("too many notifications wait; one is given up", "service", r.Service(), "cluster", waiting[0].Notice.Cluster, "kind", waiting[0].Notice.Kind)
-			waiting = waiting[1:]
+		queue := append(n.saved.Outbox[outboxKey(i, r)], queuedNotice{notice, time.Now()})
+		if len(queue) > maxQueued {
+			n.cfg.Log.Warn("too many notifications wait; one is given up", "service", r.Service(), "cluster", queue[0].Notice.Cluster, "kind", queue[0].Notice.Kind)
+			queue = queue[1:]
 		}
-		n.saved.Outbox[name(i, r)] = waiting
+		n.saved.Outbox[outboxKey(i, r)] = queue
 	}
 	select {
 	case n.wake <- struct{}{}:
@@ -136,88 +136,90 @@ func (n *Notifier) enqueue(notice Notice) {
 	}
 }
 
-func (n *Notifier) save() {
+// saveState saves the incidents and the queues, and only logs a failure. n.mu must be locked.
+func (n *Notifier) saveState() {
 	if err := n.cfg.State.Save(n.saved); err != nil {
 		n.cfg.Log.Warn("a restart may send notifications again, or not at all", "error", fmt.Errorf("what was notified: %w", err))
 	}
 }
 
-// Run sends until ctx ends, and then for ten seconds what is left. What a receiver did not take by then waits
-// for the next process.
+// Run delivers queued notices until ctx is canceled, and then makes a final round within shutdownTimeout. Notices that are still
+// undelivered stay saved for the next process.
 func (n *Notifier) Run(ctx context.Context) {
-	for wait := firstPause; ctx.Err() == nil; {
-		var again <-chan time.Time // never, if nothing is left
-		if n.round(ctx) {
-			again = time.After(wait)
-			wait = min(2*wait, longestPause)
+	for backoff := initialBackoff; ctx.Err() == nil; {
+		var retry <-chan time.Time // stays nil, and never fires, if all queues are empty
+		if n.deliverAll(ctx) {
+			retry = time.After(backoff)
+			backoff = min(2*backoff, maxBackoff)
 		} else {
-			wait = firstPause
+			backoff = initialBackoff
 		}
 		select {
-		case <-n.wake: // it is no reason to wait with what is new that some other receiver is away
-		case <-again:
+		case <-n.wake: // a new notice does not wait for the backoff of an unreachable receiver
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
-	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastLimit)
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
-	n.round(last)
+	n.deliverAll(shutdownCtx)
 }
 
-// round hands each receiver what waits for it, side by side, and says whether something is left.
-func (n *Notifier) round(ctx context.Context) (left bool) {
-	var all sync.WaitGroup
+// deliverAll delivers to all receivers concurrently, and reports whether any notice is still queued.
+func (n *Notifier) deliverAll(ctx context.Context) (hasPending bool) {
+	var wg sync.WaitGroup
 	for i, r := range n.cfg.Receivers {
-		all.Go(func() { n.deliver(ctx, r, name(i, r)) })
+		wg.Go(func() { n.deliverTo(ctx, r, outboxKey(i, r)) })
 	}
-	all.Wait()
+	wg.Wait()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return len(n.saved.Outbox) > 0
 }
 
-// deliver sends what waits for one receiver in its order, and stops at the first notice that it does not take:
-// that something is over is not said before that it began.
-func (n *Notifier) deliver(ctx context.Context, r Receiver, to string) {
+// deliverTo sends one receiver's queue in order. It stops at the first notice that must be retried, so that a recovery is never
+// reported before its incident.
+func (n *Notifier) deliverTo(ctx context.Context, r Receiver, key string) {
 	n.mu.Lock()
-	waiting := slices.Clone(n.saved.Outbox[to])
+	queue := slices.Clone(n.saved.Outbox[key])
 	n.mu.Unlock()
-	for _, p := range waiting {
-		// An attempt that began is finished also while the service stops.
-		attempt, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendLimit)
-		err := r.Send(attempt, p.Notice)
+	for _, queued := range queue {
+		// A shutdown does not cancel an attempt that has started.
+		attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sendTimeout)
+		err := r.Send(attemptCtx, queued.Notice)
 		cancel()
-		final := err == nil || errors.Is(err, ErrRefused) || time.Since(p.Queued) > trying
+		final := err == nil || errors.Is(err, ErrRefused) || time.Since(queued.Queued) > maxRetryAge
 		if err != nil {
-			n.cfg.Log.Warn("a notification was not sent", "service", r.Service(), "cluster", p.Notice.Cluster, "kind", p.Notice.Kind, "givenUp", final, "error", err)
+			n.cfg.Log.Warn("a notification was not sent", "service", r.Service(), "cluster", queued.Notice.Cluster, "kind", queued.Notice.Kind, "givenUp", final, "error", err)
 		}
 		if !final {
 			return
 		}
 		n.cfg.Told(r.Service(), err == nil)
-		n.done(p, to)
+		n.dequeue(queued, key)
 		if ctx.Err() != nil {
 			return
 		}
 	}
 }
 
-// done takes a notice out of what waits for a receiver. A process that is killed before that sends it twice.
-func (n *Notifier) done(p queuedNotice, to string) {
+// dequeue removes a notice from a receiver's queue. If the process is killed between sending and this call, the notice is sent
+// twice.
+func (n *Notifier) dequeue(queued queuedNotice, key string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.saved.Outbox[to] = slices.DeleteFunc(n.saved.Outbox[to], func(other queuedNotice) bool { return other.Notice == p.Notice })
-	if len(n.saved.Outbox[to]) == 0 {
-		delete(n.saved.Outbox, to)
+	n.saved.Outbox[key] = slices.DeleteFunc(n.saved.Outbox[key], func(other queuedNotice) bool { return other.Notice == queued.Notice })
+	if len(n.saved.Outbox[key]) == 0 {
+		delete(n.saved.Outbox, key)
 	}
-	n.save()
+	n.saveState()
 }
 
-// name of a receiver, which holds nothing of its address: that is a secret.
-func name(i int, r Receiver) string { return fmt.Sprintf("%s %d", r.Service(), i+1) }
+// outboxKey returns the key of the i-th receiver's queue, such as "slack 1". It does not use the URL, which is a secret.
+func outboxKey(i int, r Receiver) string { return fmt.Sprintf("%s %d", r.Service(), i+1) }
 
-// text is the notice in one paragraph, with its first line apart.
-func (n Notice) text() (title, body string) {
+// formatText returns the title and the plain-text body of the notice.
+func (n Notice) formatText() (title, body string) {
 	title = n.Cluster + ": " + string(n.Kind)
 	body = cmp.Or(printable.Line(n.Sentence), "no reason is known")
 	if n.Kind == status.EventRecovered {
@@ -235,5 +237,5 @@ func (n Notice) text() (title, body string) {
 	if n.Rollout.PullRequest != "" {
 		body += " " + printable.Line(n.Rollout.PullRequest)
 	}
-	return title, body + "\nOn call: " + runbook
+	return title, body + "\nOn call: " + runbookURL
 }

@@ -112,8 +112,8 @@ func TestEachReceiverIsSpokenToInItsWay(t *testing.T) {
 	refusal := condition.Of(condition.ManifestRefused, "why", "<!channel> [here](https://evil.example.com)").Prefix(vpc.String() + ": ")
 	evil := status.Status{Name: ha, Commit: "abc", Sync: status.Blocked, Conditions: []condition.Condition{refusal}}
 	for name, want := range map[string]string{
-		"slack":   "*ha.example.com: blocked*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate plan [ManifestRefused]\nOn call: " + runbook + "\n<https://q.example.com/runs/ha.example.com/abc|More>",
-		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestRefused\]` + "\nOn call: " + runbook,
+		"slack":   "*ha.example.com: blocked*\nvpc/ha.example.com: &lt;!channel&gt; [here](https://evil.example.com); run quorate plan [ManifestRefused]\nOn call: " + runbookURL + "\n<https://q.example.com/runs/ha.example.com/abc|More>",
+		"teams":   `vpc/ha.example.com: <!channel> \[here\](https://evil.example.com); run quorate plan \[ManifestRefused\]` + "\nOn call: " + runbookURL,
 		"webhook": "vpc/ha.example.com: <!channel> [here](https://evil.example.com)",
 	} {
 		in.got = nil
@@ -248,7 +248,7 @@ func TestNothingWaitsForAReceiverThatWasTakenOffTheList(t *testing.T) {
 	n, _ := notifier(t, []Receiver{&pager{}, &pager{}}, file, t.Output())
 	n.Observe(halted)
 	n, _ = notifier(t, []Receiver{&pager{}}, file, t.Output())
-	if left := n.round(t.Context()); left {
+	if left := n.deliverAll(t.Context()); left {
 		t.Errorf("it waits: %v", n.saved.Outbox)
 	}
 }
@@ -258,10 +258,10 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	p.err, p.until = away, time.Now().Add(time.Hour)
 	var log bytes.Buffer
 	n, _ := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
-	for i := range queued + 1 {
+	for i := range maxQueued + 1 {
 		n.Observe(haltedAt(fmt.Sprint("cluster-", i)))
 	}
-	if waiting := n.saved.Outbox[name(0, p)]; len(waiting) != queued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
+	if waiting := n.saved.Outbox[outboxKey(0, p)]; len(waiting) != maxQueued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())
 	}
 }

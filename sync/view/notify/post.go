@@ -15,27 +15,27 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// post is a receiver that takes JSON over HTTP.
-type post struct {
-	name   string
-	url    *url.URL
-	body   func(Notice) any
-	client *http.Client
+// httpReceiver posts a JSON payload to a URL. It does not follow redirects.
+type httpReceiver struct {
+	service string
+	url     *url.URL
+	payload func(Notice) any
+	client  *http.Client
 }
 
-func newPost(name string, u *url.URL, body func(Notice) any) (Receiver, error) {
+func newHTTPReceiver(service string, u *url.URL, payload func(Notice) any) (Receiver, error) {
 	if u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("the address of a " + name + " receiver begins with https://")
+		return nil, errors.New("the address of a " + service + " receiver begins with https://")
 	}
 	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	return post{name, u, body, client}, nil
+	return httpReceiver{service, u, payload, client}, nil
 }
 
-func (p post) Service() string { return p.name }
+func (p httpReceiver) Service() string { return p.service }
 
-// Send posts once. What the receiver answers is not repeated: it may be anything.
-func (p post) Send(ctx context.Context, n Notice) error {
-	data, err := json.Marshal(p.body(n))
+// Send posts the notice once. Errors leave out the response body, which could contain anything.
+func (p httpReceiver) Send(ctx context.Context, n Notice) error {
+	data, err := json.Marshal(p.payload(n))
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
@@ -47,25 +47,25 @@ func (p post) Send(ctx context.Context, n Notice) error {
 	req.Header.Set("User-Agent", "quorate")
 	resp, err := p.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("%s at %s: %w", p.name, p.url.Host, printable.WithoutURL(err))
+		return fmt.Errorf("%s at %s: %w", p.service, p.url.Host, printable.WithoutURL(err))
 	}
 	defer resp.Body.Close()
-	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // so that the connection can be used again
+	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // read the body, so that the connection can be reused
 	switch code := resp.StatusCode; {
 	case code < 300:
 		return nil
 	case code < 500 && code != http.StatusTooManyRequests && code != http.StatusRequestTimeout:
-		return fmt.Errorf("%s at %s: %w with HTTP %d", p.name, p.url.Host, ErrRefused, code)
+		return fmt.Errorf("%s at %s: %w with HTTP %d", p.service, p.url.Host, ErrRefused, code)
 	default:
-		return fmt.Errorf("%s at %s: HTTP %d", p.name, p.url.Host, code)
+		return fmt.Errorf("%s at %s: HTTP %d", p.service, p.url.Host, code)
 	}
 }
 
-// slack is the payload of an incoming webhook.
+// slackPayload returns the payload for a Slack incoming webhook. See
 // https://docs.slack.dev/messaging/formatting-message-text#escaping
-func slack(n Notice) any {
+func slackPayload(n Notice) any {
 	escape := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
-	title, body := n.text()
+	title, body := n.formatText()
 	text := "*" + escape(title) + "*\n" + escape(body)
 	if n.URL != "" {
 		text += "\n<" + escape(n.URL) + "|More>"
@@ -73,12 +73,12 @@ func slack(n Notice) any {
 	return map[string]any{"text": text, "unfurl_links": false}
 }
 
-// teams is an adaptive card, as the webhooks of Teams' workflows take it. The older connectors, which took
-// message cards, were switched off by Microsoft.
+// teamsPayload returns an Adaptive Card for the webhook of a Teams workflow. Microsoft has retired the older connectors, which
+// took message cards. See
 // https://learn.microsoft.com/en-us/microsoftteams/platform/webhooks-and-connectors/how-to/connectors-using
-func teams(n Notice) any {
-	escape := strings.NewReplacer("[", "\\[", "]", "\\]", "*", "\\*", "_", "\\_").Replace // it reads Markdown
-	title, body := n.text()
+func teamsPayload(n Notice) any {
+	escape := strings.NewReplacer("[", "\\[", "]", "\\]", "*", "\\*", "_", "\\_").Replace // Teams renders Markdown
+	title, body := n.formatText()
 	card := map[string]any{
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.4",
 		"body": []any{
@@ -94,9 +94,9 @@ func teams(n Notice) any {
 	}}
 }
 
-// plain is for programs; docs/how-to/send-notifications.md describes it.
-func plain(n Notice) any {
-	title, _ := n.text()
+// webhookPayload returns the generic JSON payload, which docs/how-to/send-notifications.md describes.
+func webhookPayload(n Notice) any {
+	title, _ := n.formatText()
 	return struct {
 		Title    string    `json:"title"`
 		Cluster  string    `json:"cluster"`
@@ -110,5 +110,5 @@ func plain(n Notice) any {
 		URL      string    `json:"url,omitempty"`
 		Runbook  string    `json:"runbook"`
 		Rollout  Rollout   `json:"rollout,omitzero"`
-	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, runbook, n.Rollout}
+	}{title, n.Cluster, n.Commit, n.Kind, printable.Line(n.Sentence), string(n.Code), printable.Line(n.Remedy), n.Since.UTC(), n.Over.UTC(), n.URL, runbookURL, n.Rollout}
 }

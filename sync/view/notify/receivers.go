@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// makes are how lines of the list begin, and what opens the address behind.
-var makes = map[string]func(*url.URL) (Receiver, error){
-	"slack":   func(u *url.URL) (Receiver, error) { return newPost("slack", u, slack) },
-	"teams":   func(u *url.URL) (Receiver, error) { return newPost("teams", u, teams) },
-	"webhook": func(u *url.URL) (Receiver, error) { return newPost("webhook", u, plain) },
-	"email":   newMail,
+// receiverFactories maps each receiver type to the function that creates such a receiver from its URL.
+var receiverFactories = map[string]func(*url.URL) (Receiver, error){
+	"slack":   func(u *url.URL) (Receiver, error) { return newHTTPReceiver("slack", u, slackPayload) },
+	"teams":   func(u *url.URL) (Receiver, error) { return newHTTPReceiver("teams", u, teamsPayload) },
+	"webhook": func(u *url.URL) (Receiver, error) { return newHTTPReceiver("webhook", u, webhookPayload) },
+	"email":   newMailReceiver,
 }
 
-// ReadReceivers reads a file of them; see [ParseReceivers].
+// ReadReceivers reads the receivers from a file in the format of [ParseReceivers].
 func ReadReceivers(file string) ([]Receiver, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -25,8 +25,8 @@ func ReadReceivers(file string) ([]Receiver, error) {
 	return ParseReceivers(string(data))
 }
 
-// ParseReceivers reads one from each line: its make, a space, and its address. Lines that begin with # are
-// comments. Addresses are secrets: errors tell the number of the line.
+// ParseReceivers parses one receiver per line: its type, a space and its URL. Lines that begin with # are comments. URLs are
+// secrets, so errors give the line number instead of the line.
 func ParseReceivers(text string) ([]Receiver, error) {
 	var all []Receiver
 	var errs []error
@@ -35,7 +35,7 @@ func ParseReceivers(text string) ([]Receiver, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		r, err := parse(line)
+		r, err := parseReceiver(line)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("receivers of notifications, line %d: %w", i+1, err))
 			continue
@@ -45,15 +45,15 @@ func ParseReceivers(text string) ([]Receiver, error) {
 	return all, errors.Join(errs...)
 }
 
-func parse(line string) (Receiver, error) {
+func parseReceiver(line string) (Receiver, error) {
 	name, address, _ := strings.Cut(line, " ")
-	open, known := makes[name]
+	newReceiver, known := receiverFactories[name]
 	if !known {
 		return nil, errors.New("begin it with slack, teams, webhook or email, and a space")
 	}
 	u, err := url.Parse(strings.TrimSpace(address))
 	if err != nil || u.Host == "" {
-		return nil, errors.New("what follows " + name + " is no address") // and the error would show it
+		return nil, errors.New("what follows " + name + " is no address") // err is left out, because it quotes the URL
 	}
-	return open(u)
+	return newReceiver(u)
 }

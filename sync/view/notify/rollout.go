@@ -6,13 +6,13 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// The kinds that mark the ends of a rollout. One that halts gets [status.EventHalted] instead of Finished.
+// The kinds for the start and the end of a rollout. A rollout that halts gets [status.EventHalted] instead of Finished.
 const (
 	Started  Kind = "started"
 	Finished Kind = "finished"
 )
 
-// Rollout is what a notification says about the rollout that it belongs to.
+// Rollout describes the rollout that a notification is about.
 type Rollout struct {
 	ID          string         `json:"id"`
 	Change      string         `json:"change"`
@@ -23,20 +23,21 @@ type Rollout struct {
 	Replaced    int            `json:"replaced"`
 }
 
-func rolloutOf(r rollouts.Record) Rollout {
+func summarizeRollout(r rollouts.Record) Rollout {
 	return Rollout{r.ID, r.Change, r.State, r.PullRequest.URL, r.Approvers, r.Instances, r.Replaced}
 }
 
-// SendRollout queues the notification that a rollout has [Started] or [Finished]. The caller sends each once.
+// SendRollout queues the notification that a rollout has [Started] or [Finished]. It does not detect duplicates.
 func (n *Notifier) SendRollout(r rollouts.Record, kind Kind) {
-	notice := Notice{Cluster: r.Cluster, Commit: r.Commit, Kind: kind, Since: r.Started, Rollout: rolloutOf(r)}
+	notice := Notice{Cluster: r.Cluster, Commit: r.Commit, Kind: kind, Since: r.Started, Rollout: summarizeRollout(r)}
 	switch {
 	case kind == Started && r.Approvers != "":
 		notice.Sentence = r.Change + " (approved by " + r.Approvers + ")"
 	case kind == Started:
 		notice.Sentence = r.Change
 	default:
-		notice.Over, notice.Sentence = r.Ended, r.Change+": "+string(r.State)+" after "+r.Duration()
+		notice.Over = r.Ended
+		notice.Sentence = r.Change + ": " + string(r.State) + " after " + r.Duration()
 		if details := cmp.Or(r.Reason.Message, r.Statistics()); details != "" {
 			notice.Sentence += "; " + details
 		}
@@ -47,5 +48,5 @@ func (n *Notifier) SendRollout(r rollouts.Record, kind Kind) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.enqueue(notice)
-	n.save()
+	n.saveState()
 }

@@ -1,8 +1,8 @@
-// Package rollouts answers: how far has a change come on a cluster, and how did it end?
+// Package rollouts tracks the progress and the result of each change to a cluster.
 //
-// A rollout is the application of one version of a cluster's manifests, over as many reconciles as that takes. Its [Record] is
-// the one source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the
-// records from the status after each reconcile, and saves them in the state store. No decision about a cluster depends on them.
+// A rollout applies one version of a cluster's manifests, over as many reconciles as that takes. Its [Record] is the single
+// source for the comment on the merged pull request, the audit log, notifications and the UI. A [Tracker] updates the records
+// from the status after each reconcile, and saves them in the state store. No decision about a cluster depends on them.
 package rollouts
 
 import (
@@ -15,21 +15,21 @@ import (
 	"github.com/quorate/quorate/render"
 )
 
-// State is where a rollout is, or its result.
+// State is the current phase of a rollout, or its result.
 type State string
 
 // The states.
 const (
-	// Waiting has not started: it waits for a window, an earlier environment or its turn.
+	// Waiting means that the rollout has not started. It waits for a window, an earlier environment or its turn.
 	Waiting    State = "waiting"
 	InProgress State = "in progress"
 	Paused     State = "paused"
-	// Blocked needs a person, or AWS refuses a request.
+	// Blocked means that a user must act, or that AWS rejects a request.
 	Blocked State = "blocked"
-	// Halted made something unhealthy. The record ends once the rollback has finished.
+	// Halted means that the rollout made something unhealthy. The record ends once the rollback has finished.
 	Halted    State = "halted"
 	Succeeded State = "succeeded"
-	// Superseded was not finished, because a later commit changed or removed the cluster's manifests.
+	// Superseded means that a later commit changed or removed the cluster's manifests before the rollout finished.
 	Superseded State = "superseded"
 )
 
@@ -41,12 +41,12 @@ type Record struct {
 	Digest string `json:"manifestDigest"`
 	Commit string `json:"commit"`
 	Author string `json:"author,omitempty"`
-	// PullRequest is zero for a direct push, for maintenance, and while the Git host has not said which it is.
+	// PullRequest is zero for a direct push, for maintenance, and until the Git host has identified the pull request.
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
 	// Approvers is a list of user names, separated by commas. Override is the reason for overriding the rules.
 	Approvers string `json:"approvers,omitempty"`
 	Override  string `json:"override,omitempty"`
-	// Maintenance replaces instances although the manifests did not change.
+	// Maintenance is set if the rollout replaces instances although the manifests did not change.
 	Maintenance bool `json:"maintenance,omitempty"`
 
 	// Change is the headline of the first plan. Summary and Diff are its details, and are dropped when the next rollout begins.
@@ -55,18 +55,20 @@ type Record struct {
 	Diff    []DiffLine   `json:"diff,omitempty"`
 
 	State State `json:"state"`
-	// Reason is what it waits for, or why it ended without success.
+	// Reason is what the rollout waits for, or why it ended without success.
 	Reason Reason `json:"reason,omitzero"`
-	// Created is when the change was first planned. Started is zero until the plan may be carried out, and Ended until there is a result.
+	// Created is when the change was first planned. Started is zero until the plan may be applied. Ended is zero until the
+	// rollout has a result.
 	Created time.Time `json:"created"`
 	Started time.Time `json:"started,omitzero"`
 	Ended   time.Time `json:"ended,omitzero"`
 
-	// Instances is how many are to be replaced in all, and Replaced how many of them are terminated. Remaining are the IDs of the others.
+	// Instances is the total number of instances to replace, and Replaced the number that are terminated. Remaining has the IDs
+	// of the others.
 	Instances int      `json:"instances"`
 	Replaced  int      `json:"replaced"`
 	Remaining []string `json:"remaining,omitempty"`
-	// Removes says that these instances get no successors.
+	// Removes is set if the instances are terminated without replacement.
 	Removes bool `json:"removes,omitempty"`
 	// LowestQuorum is zero unless instances are replaced and etcd was observed.
 	LowestQuorum Quorum `json:"lowestQuorum,omitzero"`
@@ -76,7 +78,7 @@ type Record struct {
 	Published Published `json:"published,omitzero"`
 }
 
-// A PullRequest is the merged one that brought a commit.
+// A PullRequest identifies the pull request that merged a commit.
 type PullRequest struct {
 	Number int    `json:"number"`
 	URL    string `json:"url"`
@@ -90,7 +92,7 @@ type DiffLine struct {
 	New      string `json:"new,omitempty"`
 }
 
-// A Reason is a condition as it was worded when it began.
+// A Reason is a condition with the wording that it had when it first appeared.
 type Reason struct {
 	Code    condition.Code `json:"code,omitempty"`
 	About   string         `json:"about,omitempty"`
@@ -106,20 +108,21 @@ type Quorum struct {
 
 func (q Quorum) String() string { return fmt.Sprintf("%d of %d", q.Healthy, q.Members) }
 
-// Published says which outputs are up to date, so that the next leader completes them and repeats none.
+// Published records which outputs have been written, so that the next leader writes the missing ones and repeats none.
 type Published struct {
-	// Start is the notification of the start, End that of the result with the audit record, and Comment the final comment.
+	// Start is set after the start notification, End after the result's notification and audit record, and Comment after the
+	// final comment on the pull request.
 	Start   bool `json:"start,omitempty"`
 	End     bool `json:"end,omitempty"`
 	Comment bool `json:"comment,omitempty"`
-	// Origin is set once it is known which pull request brought the commit, or that none did.
+	// Origin is set once it is known which pull request merged the commit, or that none did.
 	Origin bool `json:"origin,omitempty"`
 }
 
-// Open reports that the rollout has no result yet.
+// Open reports whether the rollout has no result yet.
 func (r Record) Open() bool { return r.Ended.IsZero() }
 
-// Duration is the time from start to end in words; empty unless it has both.
+// Duration returns the time from start to end, formatted for display. It is empty unless the rollout has started and ended.
 func (r Record) Duration() string {
 	if r.Started.IsZero() || r.Open() {
 		return ""
@@ -127,7 +130,7 @@ func (r Record) Duration() string {
 	return printable.Duration(max(r.Ended.Sub(r.Started), time.Second))
 }
 
-// Progress is such as "1 of 3 instances replaced"; empty if none is to be replaced.
+// Progress returns a text such as "1 of 3 instances replaced". It is empty if there are no instances to replace.
 func (r Record) Progress() string {
 	if r.Instances == 0 {
 		return ""
@@ -139,7 +142,7 @@ func (r Record) Progress() string {
 	return fmt.Sprintf("%d of %s %s", r.Replaced, printable.Count(r.Instances, "instance"), verb)
 }
 
-// Statistics lists the progress, the lowest quorum and the rollbacks in one line; empty if there is none of them.
+// Statistics returns the progress, the lowest quorum and the rollbacks in one line. It is empty if the record has none of them.
 func (r Record) Statistics() string {
 	var parts []string
 	if r.Instances > 0 {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// maxRecords are saved for each cluster. The audit log has the older ones.
+// maxRecords is the number of records that are saved for each cluster. The audit log has the older ones.
 const maxRecords = 5
 
 // A Tracker holds the records of one repository's clusters. It is safe for concurrent use, provided that each cluster is
@@ -25,12 +25,12 @@ type Tracker struct {
 	onChange func(cluster string, records []Record)
 
 	mu sync.Mutex
-	// clusters has the newest record first. Only that one can be open. A slice is replaced, and never modified.
+	// clusters has each cluster's records, newest first. Only the newest can be open. The slices are copied on write.
 	clusters map[string][]Record
 }
 
-// Open loads the records of earlier leaders. A damaged document is logged and replaced. onChange gets the records of a
-// cluster after each change, newest first, and must not call the tracker.
+// Open loads the records that earlier leaders saved. A damaged document is logged and replaced. onChange is called with a
+// cluster's records after each change, newest first. It must not call the tracker.
 func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, records []Record)) *Tracker {
 	t := &Tracker{doc: doc, log: log, onChange: onChange}
 	if err := doc.Load(&t.clusters); err != nil {
@@ -43,12 +43,12 @@ func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, r
 	return t
 }
 
-// A Target is what a reconcile applies.
+// A Target identifies the manifests that a reconcile applies.
 type Target struct {
 	Cluster string
-	// Digest is of the manifests, and Head the commit of the branch. Digest is empty if there are no valid manifests.
+	// Digest is the digest of the manifests, or empty if there are no valid manifests. Head is the branch's head commit.
 	Digest, Head string
-	// LastChange finds the last commit that changed the manifests, and its author. It is called once for a rollout.
+	// LastChange returns the last commit that changed the manifests, and its author. It is called at most once per rollout.
 	LastChange func() (commit, author string)
 }
 
@@ -65,12 +65,15 @@ func (t *Tracker) Start(target Target, s status.Status) {
 	})
 }
 
-// Update is called with the status after every reconcile.
+// Update must be called with the status after every reconcile. It opens, updates or ends the cluster's record, and reopens a
+// halted rollout that has resumed.
 func (t *Tracker) Update(target Target, s status.Status) {
 	if s.Reconcile.Outcome == status.OutcomeLocked {
 		return
 	}
-	if last, found := t.Latest(target.Cluster); found && last.Digest == target.Digest && last.State == Halted && !last.Open() && hasResumed(s) {
+	last, found := t.Latest(target.Cluster)
+	endedInHalt := found && last.State == Halted && !last.Open()
+	if endedInHalt && last.Digest == target.Digest && hasResumed(s) {
 		t.Modify(last, func(r *Record) {
 			r.Ended = time.Time{}
 			r.Published.End = false
@@ -78,21 +81,23 @@ func (t *Tracker) Update(target Target, s status.Status) {
 		})
 	}
 	now := currentTime()
-	t.modifyOpen(target, s, now, func(r *Record) { r.update(s, now) })
+	t.modifyOpen(target, s, now, func(r *Record) { r.applyStatus(s, now) })
 }
 
-// hasResumed reports that a halt has ended without a commit, as when a failing workload has recovered.
+// hasResumed reports whether a halted rollout continues without a new commit, for example because a failing workload recovered.
 func hasResumed(s status.Status) bool {
-	return s.Reconcile.Change.Proceeds && !s.Operation.Halted && (s.Converged || s.Operation.StepsDone > 0)
+	madeProgress := s.Converged || s.Operation.StepsDone > 0
+	return s.Reconcile.Change.Proceeds && !s.Operation.Halted && madeProgress
 }
 
-// modifyOpen changes the open record of the target, if it has one or needs one. It ends that of other manifests.
+// modifyOpen applies change to the target's open record, and creates that record if the plan starts a rollout. An open record
+// for other manifests is ended as superseded first.
 func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, change func(*Record)) {
 	last, found := t.Latest(target.Cluster)
 	open := found && last.Open()
 	if open && target.Digest != "" && target.Digest != last.Digest {
 		t.Modify(last, func(r *Record) {
-			r.supersede(fmt.Sprintf("commit %.10s changed the manifests again", target.Head), now)
+			r.endAsSuperseded(fmt.Sprintf("commit %.10s changed the manifests again", target.Head), now)
 		})
 		open = false
 	}
@@ -109,14 +114,19 @@ func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, chan
 	defer t.mu.Unlock()
 	records := []Record{r}
 	for i, old := range t.clusters[r.Cluster] {
-		if old.Summary, old.Diff, old.Remaining = nil, nil, nil; i < maxRecords-1 {
+		if i < maxRecords-1 {
+			// Only the newest record keeps its details.
+			old.Summary = nil
+			old.Diff = nil
+			old.Remaining = nil
 			records = append(records, old)
 		}
 	}
-	t.save(r.Cluster, records)
+	t.saveLocked(r.Cluster, records)
 }
 
-// newRecord is false if the plan is no rollout: it is empty, it corrects drift in place, or its rollout has halted.
+// newRecord returns the record for a new rollout. It returns false if the plan starts none: the plan is empty, it only corrects
+// drift in place, or the rollout of these manifests has halted.
 func newRecord(target Target, s status.Status, last Record, now time.Time) (Record, bool) {
 	change := s.Reconcile.Change
 	unchanged := last.Digest == target.Digest
@@ -131,16 +141,19 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 		return Record{}, false
 	}
 	r := Record{ID: rand.Text(), Cluster: target.Cluster, Digest: target.Digest, Commit: target.Head, Maintenance: maintenance, State: Waiting, Created: now}
-	r.describe(change.Render())
+	r.describePlan(change.Render())
 	r.Removes = change.OnlyRemoves
 	if maintenance && change.CorrectsDrift {
-		r.Change = shorten("correct drift: " + r.Change)
+		r.Change = shortenText("correct drift: " + r.Change)
 	}
 	r.Published.Origin = true
 	if !maintenance {
-		// If the files are those of the last rollout, something else has changed, and that pull request keeps its result.
+		// If the manifests were last changed by the previous rollout's commit, this rollout has another cause. Do not
+		// attribute it to that commit, so that its pull request keeps its result.
 		if commit, author := target.LastChange(); commit != last.Commit {
-			r.Commit, r.Author, r.Published.Origin = commit, shorten(author), false
+			r.Commit = commit
+			r.Author = shortenText(author)
+			r.Published.Origin = false
 		}
 	}
 	return r, true
@@ -150,24 +163,26 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) {
 	for _, r := range t.All() {
 		if r.Open() && isRemoved(r.Cluster) {
-			t.Modify(r, func(r *Record) { r.supersede(fmt.Sprintf("commit %.10s removed the manifests", commit), currentTime()) })
+			t.Modify(r, func(r *Record) {
+				r.endAsSuperseded(fmt.Sprintf("commit %.10s removed the manifests", commit), currentTime())
+			})
 		}
 	}
 }
 
-// Modify changes the saved record with the ID of the given one, if there still is one.
+// Modify applies change to the saved record that has record's ID. It does nothing if that record has been dropped.
 func (t *Tracker) Modify(record Record, change func(*Record)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	records := slices.Clone(t.clusters[record.Cluster])
 	if i := slices.IndexFunc(records, func(r Record) bool { return r.ID == record.ID }); i >= 0 {
 		change(&records[i])
-		t.save(record.Cluster, records)
+		t.saveLocked(record.Cluster, records)
 	}
 }
 
-// save needs the lock.
-func (t *Tracker) save(cluster string, records []Record) {
+// saveLocked replaces a cluster's records, schedules a save and calls onChange, unless nothing has changed. t.mu must be locked.
+func (t *Tracker) saveLocked(cluster string, records []Record) {
 	if reflect.DeepEqual(records, t.clusters[cluster]) {
 		return
 	}
@@ -178,14 +193,14 @@ func (t *Tracker) save(cluster string, records []Record) {
 	t.onChange(cluster, records)
 }
 
-// Records are those of a cluster, newest first. The caller must not modify them.
+// Records returns a cluster's records, newest first. The caller must not modify them.
 func (t *Tracker) Records(cluster string) []Record {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.clusters[cluster]
 }
 
-// Latest is the newest record of a cluster.
+// Latest returns the newest record of a cluster, or false if it has none.
 func (t *Tracker) Latest(cluster string) (Record, bool) {
 	if records := t.Records(cluster); len(records) > 0 {
 		return records[0], true
@@ -193,7 +208,7 @@ func (t *Tracker) Latest(cluster string) (Record, bool) {
 	return Record{}, false
 }
 
-// All are the records of all clusters, by name and then newest first.
+// All returns the records of all clusters, sorted by cluster name and then newest first.
 func (t *Tracker) All() (all []Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -203,5 +218,5 @@ func (t *Tracker) All() (all []Record) {
 	return all
 }
 
-// currentTime is as it is read back from JSON.
+// currentTime returns the time in UTC and whole milliseconds, so that it is unchanged by a JSON round trip.
 func currentTime() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

@@ -67,7 +67,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 	}
 	var (
 		begin, half, done = step{"1", rolling(3, "a", "b")}, step{"1", rolling(2, "b")}, step{"1", rolling(3)}
-		rollsBack, halted = step{"1", repairing(condition.WorkersStepBack)}, step{"1", repairing(condition.RollHalted)}
+		rollsBack, halted = step{"1", repairing(condition.GroupStepsBack)}, step{"1", repairing(condition.RollHalted)}
 		noManifests       = step{"", reconcile.Result{Err: errors.New("no manifests")}}
 		window            = step{"1", with(begin.result, func(r *reconcile.Result) {
 			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}

@@ -13,25 +13,27 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// These bound a record, which is uploaded whenever it changes. maxText is in characters.
+// These limit the size of a record, which is uploaded whenever it changes. maxText is in characters.
 const (
 	maxDiffLines = 40
 	maxText      = 300
 )
 
-func shorten(text string) string { return printable.Shorten(text, maxText) }
+func shortenText(text string) string { return printable.Shorten(text, maxText) }
 
-// describe says what the plan changes.
-func (r *Record) describe(plan render.Plan) {
+// describePlan sets the record's Change, Diff and Summary. The diff shows the edited manifest fields or, if there are none, the
+// changed AWS resources.
+func (r *Record) describePlan(plan render.Plan) {
 	summary := render.Summarize(plan)
-	r.Change, r.Diff = shorten(summary.Headline), listSettings(plan)
+	r.Change = shortenText(summary.Headline)
+	r.Diff = listSettings(plan)
 	if len(r.Diff) == 0 {
 		r.Diff = listFields(plan)
 	}
 	if more := len(r.Diff) - maxDiffLines; more > 0 {
 		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.More(more)})
 	}
-	// Blockers and warnings go out of date. The record's reason says what holds now.
+	// Blockers and warnings go out of date. The record's Reason has the current one.
 	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {
 		return slices.Contains([]string{"Blockers", "Warnings", "Refused"}, row.Label)
 	})
@@ -45,22 +47,22 @@ func listSettings(plan render.Plan) (lines []DiffLine) {
 			if s.Group != "" {
 				object = "InstanceGroup " + s.Group
 			}
-			lines = append(lines, DiffLine{shorten(object), shorten(s.Path), shorten(s.Have), shorten(s.Want)})
+			lines = append(lines, DiffLine{shortenText(object), shortenText(s.Path), shortenText(s.Have), shortenText(s.Want)})
 		}
 	}
 	return lines
 }
 
-// listFields lists the changes of AWS resources. A field that changes alike in several of them is listed once.
+// listFields lists the changes of AWS resources. The same field change in several resources is listed once.
 func listFields(plan render.Plan) (lines []DiffLine) {
 	add := func(l DiffLine) {
-		repeats := func(other DiffLine) bool { other.Resource = l.Resource; return l.Field != "" && other == l }
-		if !slices.ContainsFunc(lines, repeats) {
+		isSameChange := func(other DiffLine) bool { return other.Field == l.Field && other.Old == l.Old && other.New == l.New }
+		if l.Field == "" || !slices.ContainsFunc(lines, isSameChange) {
 			lines = append(lines, l)
 		}
 	}
 	for _, l := range plan.Lines {
-		resource := shorten(l.Change.Ref.String())
+		resource := shortenText(l.Change.Ref.String())
 		switch l.Change.Effect {
 		case diff.Create:
 			add(DiffLine{Resource: resource, New: resource})
@@ -68,23 +70,34 @@ func listFields(plan render.Plan) (lines []DiffLine) {
 			add(DiffLine{Resource: resource, Old: resource})
 		default:
 			for _, f := range l.Change.Fields {
-				add(DiffLine{resource, shorten(f.Path), shorten(f.Have), shorten(f.Want)})
+				add(DiffLine{resource, shortenText(f.Path), shortenText(f.Have), shortenText(f.Want)})
 			}
 		}
 	}
 	return lines
 }
 
-// addPlan takes the approvers and the instances from a reconcile that has a plan.
+// addPlan updates the approval and the instance counts from a reconcile's plan.
 func (r *Record) addPlan(s status.Status) {
-	if d := s.Reconcile.Change.Approval; !r.Maintenance {
-		r.Approvers, r.Override = shorten(cmp.Or(d.Approvers, r.Approvers)), shorten(cmp.Or(d.Override, r.Override))
-		// On every supported host, the URL of a pull request ends in its number.
-		if number, err := strconv.Atoi(path.Base(d.PullRequest)); err == nil && !r.Published.Origin {
-			r.PullRequest = PullRequest{number, d.PullRequest}
-			r.Published.Origin = true
-		}
+	if !r.Maintenance {
+		r.addApproval(s.Reconcile.Change.Approval)
 	}
+	r.countInstances(s)
+}
+
+// addApproval sets the approvers, the override and the pull request. Empty values do not overwrite known ones.
+func (r *Record) addApproval(approval status.Approval) {
+	r.Approvers = shortenText(cmp.Or(approval.Approvers, r.Approvers))
+	r.Override = shortenText(cmp.Or(approval.Override, r.Override))
+	// On every supported host, the URL of a pull request ends in its number.
+	if number, err := strconv.Atoi(path.Base(approval.PullRequest)); err == nil && !r.Published.Origin {
+		r.PullRequest = PullRequest{number, approval.PullRequest}
+		r.Published.Origin = true
+	}
+}
+
+// countInstances updates Instances, Replaced and Remaining. It does nothing if the reconcile did not observe AWS.
+func (r *Record) countInstances(s status.Status) {
 	running := s.Reconcile.Change.Running
 	if running == nil {
 		return
@@ -113,13 +126,13 @@ func (r *Record) addPlan(s status.Status) {
 	r.Instances = r.Replaced + len(r.Remaining)
 }
 
-// addReport takes the quorum and the rollbacks from what a reconcile did.
+// addReport updates the lowest quorum and the rolled-back groups from a reconcile, once the rollout has started.
 func (r *Record) addReport(s status.Status) {
 	if r.Started.IsZero() {
 		return
 	}
 	for _, q := range s.Reconcile.Change.Quorums {
-		r.lowerQuorum(Quorum{q.Healthy, q.Voters})
+		r.trackLowestQuorum(Quorum{q.Healthy, q.Voters})
 	}
 	for _, group := range s.Reconcile.Change.RolledBack {
 		if !slices.Contains(r.Rollbacks, group) {
@@ -128,24 +141,31 @@ func (r *Record) addReport(s status.Status) {
 	}
 }
 
-// lowerQuorum compares by the members that could still fail. It ignores a rollout that replaces nothing: a new cluster starts with no member.
-func (r *Record) lowerQuorum(q Quorum) {
+// trackLowestQuorum saves q if it tolerates fewer member failures than LowestQuorum. It ignores a rollout that replaces no
+// instances, because a new cluster starts without healthy members.
+func (r *Record) trackLowestQuorum(q Quorum) {
+	if r.Instances <= 0 || q.Members <= 0 {
+		return
+	}
 	margin := func(q Quorum) int { return q.Healthy - q.Members/2 }
-	if r.Instances > 0 && q.Members > 0 && (r.LowestQuorum.Members == 0 || margin(q) < margin(r.LowestQuorum)) {
+	if r.LowestQuorum.Members == 0 || margin(q) < margin(r.LowestQuorum) {
 		r.LowestQuorum = q
 	}
 }
 
-// update applies the result of a reconcile to an open record.
-func (r *Record) update(s status.Status, now time.Time) {
+// applyStatus updates an open record from the status after a reconcile. It ends the record if the rollout has succeeded, or has
+// halted and has nothing left to roll back.
+func (r *Record) applyStatus(s status.Status, now time.Time) {
 	before := *r
 	r.addPlan(s)
 	r.addReport(s)
 	r.State = r.nextState(s)
-	// Messages count seconds. Keeping the first wording saves an upload and an edit of the comment in every reconcile.
+	// Messages include elapsed times. Keeping the first wording avoids an upload and a comment edit in every reconcile.
 	why := s.SyncReason()
-	if why.Code != r.Reason.Code || why.About != r.Reason.About || r.State != before.State || r.Replaced != before.Replaced {
-		r.Reason = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}
+	isNewCondition := why.Code != r.Reason.Code || why.About != r.Reason.About
+	hasAdvanced := r.State != before.State || r.Replaced != before.Replaced
+	if isNewCondition || hasAdvanced {
+		r.Reason = Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
 	}
 	switch {
 	case r.State == Succeeded:
@@ -154,11 +174,12 @@ func (r *Record) update(s status.Status, now time.Time) {
 		r.Remaining = nil
 		r.Ended = now
 	case r.State == Halted && s.Reconcile.Outcome != status.OutcomeError && s.Reconcile.Stuck:
-		r.Reason = Reason{why.Code, why.About, shorten(why.Cause()), shorten(why.Remedy())}
+		r.Reason = Reason{why.Code, why.About, shortenText(why.Cause()), shortenText(why.Remedy())}
 		r.Ended = now
 	}
 }
 
+// nextState returns the rollout's state after a reconcile. A reconcile that failed before it had a plan does not end a halt.
 func (r *Record) nextState(s status.Status) State {
 	hasPlan := s.Reconcile.Outcome != status.OutcomeError
 	switch {
@@ -176,8 +197,8 @@ func (r *Record) nextState(s status.Status) State {
 	return InProgress
 }
 
-// supersede ends a record whose manifests no longer count. A halt stays the result.
-func (r *Record) supersede(message string, now time.Time) {
+// endAsSuperseded ends a record whose manifests were changed or removed. A halted rollout keeps Halted as its result.
+func (r *Record) endAsSuperseded(message string, now time.Time) {
 	if r.State != Halted {
 		r.State = Superseded
 		r.Reason = Reason{Message: message}

@@ -1,5 +1,7 @@
-// Package statustext formats a status as text: one line for a commit status, a table for quorate status, and the top of
-// quorate check. It decides nothing about the cluster.
+// Package statustext formats a cluster's status as text.
+//
+// It produces the description of a commit status, the table of quorate status, and the top of quorate check. It makes no
+// decision about the cluster.
 package statustext
 
 import (
@@ -13,12 +15,13 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// CommitStatus is failure for what a person must fix, error for what AWS or the cluster must, and pending for what time
-// fixes. waited is for how long the cluster has had the same condition.
+// CommitStatus returns the state and description to post for a commit. The state is failure if a user must fix something, error
+// if the problem is in AWS or the cluster, and pending if waiting will resolve it. waited is how long the cluster has had the
+// same condition.
 func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, string) {
 	why := s.SyncReason()
 	r := s.Reconcile
-	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), listOmittable(s)...) }
+	describe := func(prefix string) string { return commitstatus.Describe(why.Prefix(prefix), omittableTexts(s)...) }
 	switch {
 	case s.Applied:
 		return commitstatus.Success, describeSuccess(s)
@@ -26,30 +29,32 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 		return commitstatus.Error, commitstatus.Describe(why)
 	case s.Sync == status.Blocked && r.Refused:
 		return commitstatus.Failure, describe("refused: ")
-	case isDown(s):
+	case shouldReportOutage(s):
 		return commitstatus.Error, commitstatus.Describe(s.Health.Why().Prefix("down: "))
 	case s.Sync == status.Blocked && r.Gated && !r.Stuck:
-		return commitstatus.Pending, describe("blocked: ") // the commit is fine, and is applied as it is
+		return commitstatus.Pending, describe("blocked: ") // the commit is valid, and will be applied unchanged
 	case s.Sync == status.Blocked:
 		return commitstatus.Failure, describe("")
 	case why.Code == "":
-		return commitstatus.Pending, upgradeStep(s) + s.Summary
+		return commitstatus.Pending, upgradeStepPrefix(s) + s.Summary
 	case r.Gated, r.Refused, r.Outcome == status.OutcomeLocked:
 		return commitstatus.Pending, describe("waiting: ")
 	}
 	return commitstatus.Pending, describeWait(s, waited)
 }
 
-// listOmittable are the texts that a line can lose first: the cluster's name, and the group of an instance that is drained.
-func listOmittable(s status.Status) []string {
+// omittableTexts returns the substrings to drop first from a description that is too long: the cluster's name, and the group of
+// an instance that is being drained.
+func omittableTexts(s status.Status) []string {
 	if why := s.SyncReason(); why.Code == condition.InstanceDraining {
 		return []string{why.About + ": ", "." + s.Name}
 	}
 	return []string{"." + s.Name}
 }
 
-// isDown reports an outage that the commit status would otherwise hide. A reason that is about the commit comes first.
-func isDown(s status.Status) bool {
+// shouldReportOutage reports whether the commit status should say that the cluster is unexpectedly down. A condition that the
+// author or a reviewer must resolve takes precedence, as do a stuck reconcile, a pause and a restore.
+func shouldReportOutage(s status.Status) bool {
 	if s.Health.State != health.Down || s.Health.Expected {
 		return false
 	}
@@ -59,24 +64,26 @@ func isDown(s status.Status) bool {
 	return !s.Reconcile.Stuck && s.Sync != status.Paused && s.Operation.Kind != status.Restore
 }
 
+// describeSuccess returns the summary of an applied commit, with a hint if the cluster is known to be unhealthy.
 func describeSuccess(s status.Status) string {
 	switch {
 	case !s.Health.NeedsAttention():
 		return s.Summary
 	case s.Health.State == health.Unknown:
-		return s.Summary // a commit status is not updated when the cluster answers again
+		return s.Summary // a hint would go stale: the status is not updated when the cluster is reachable again
 	}
 	return fmt.Sprintf("%s; health is %s, see quorate check", s.Summary, s.Health.State)
 }
 
-func upgradeStep(s status.Status) string {
+func upgradeStepPrefix(s status.Status) string {
 	if s.Operation.UpgradeStep == "" {
 		return ""
 	}
 	return s.Operation.UpgradeStep + ": "
 }
 
-// describeWait begins with the progress, which is left out if the line is too long.
+// describeWait returns a description such as "2 of 5 done, waiting AGE: REASON". The progress is dropped if the line is too
+// long.
 func describeWait(s status.Status, waited time.Duration) string {
 	var progress, since string
 	if o := s.Operation; o.StepsDone > 0 && o.StepsDone < o.Steps {
@@ -85,11 +92,11 @@ func describeWait(s status.Status, waited time.Duration) string {
 	if waited >= 10*time.Second {
 		since = " " + printable.Age(roundWait(waited))
 	}
-	why := s.SyncReason().Prefix(upgradeStep(s) + progress + "waiting" + since + ": ")
+	why := s.SyncReason().Prefix(upgradeStepPrefix(s) + progress + "waiting" + since + ": ")
 	return commitstatus.Describe(why, "."+s.Name, progress)
 }
 
-// roundWait rounds down, so that a status changes seldom.
+// roundWait rounds a duration down, so that the commit status needs few updates.
 func roundWait(d time.Duration) time.Duration {
 	if d < time.Hour {
 		return d.Truncate(10 * time.Second)

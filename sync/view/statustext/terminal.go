@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Table writes one line for each cluster. The last column is never cut.
+// Table writes a header and one line for each cluster. The last column is never truncated.
 func Table(w io.Writer, all []status.Status, now time.Time) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tHEALTH\tSYNC\tOBSERVED\tWHO\tWHY")
@@ -32,7 +32,7 @@ func Table(w io.Writer, all []status.Status, now time.Time) error {
 	return table.Flush()
 }
 
-// Line is the status in one sentence.
+// Line returns the status as one sentence.
 func Line(s status.Status) string {
 	line := fmt.Sprintf("%s is %s and %s", s.Name, s.Health.State, s.Sync)
 	if reason := Reason(s); reason != "" {
@@ -41,7 +41,8 @@ func Line(s status.Status) string {
 	return printable.Line(line)
 }
 
-// Reason is the cause of the most important condition, or else the notices. A restore that is queued comes first.
+// Reason returns the cause of the most important condition, or the notices if there is no condition. A queued restore is listed
+// first.
 func Reason(s status.Status) string {
 	var parts []string
 	if restore := s.Operation.Restore; restore.Code == condition.RestoreWaits {
@@ -57,7 +58,8 @@ func Reason(s status.Status) string {
 	return strings.Join(parts, "; ")
 }
 
-// describeMissingService is for a cluster whose reason is another one: without a service, nothing repairs or reports it.
+// describeMissingService returns an extra warning if no service runs for the cluster and why is about something else. Without a
+// service, nothing repairs or reports that other problem.
 func describeMissingService(s status.Status, why condition.Condition) []string {
 	isAboutService := func(c condition.Condition) bool { return c.Code == condition.ServiceNotRunning }
 	if isAboutService(why) || !slices.ContainsFunc(slices.Concat(s.Conditions, s.Notices), isAboutService) {
@@ -66,7 +68,7 @@ func describeMissingService(s status.Status, why condition.Condition) []string {
 	return []string{"no service is running for this cluster"}
 }
 
-// describeQuorum counts the members of the etcd cluster that has the fewest to spare.
+// describeQuorum returns "HEALTHY/VOTERS" for the etcd cluster with the smallest quorum margin, or "" if that is unknown.
 func describeQuorum(report health.Report) string {
 	if len(report.Etcd) == 0 {
 		return ""
@@ -85,7 +87,7 @@ func describeAge(report health.Report, now time.Time) string {
 	return max(now.Sub(report.ObservedAt), 0).Truncate(time.Second).String()
 }
 
-// Details writes all of one cluster's status: what is running or queued, what is wrong, and who must do what.
+// Details writes one cluster's full status: what is running or queued, what is wrong, and who must do what.
 func Details(w io.Writer, s status.Status, now time.Time) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Cluster:    %s\n", printable.Line(s.Name))
@@ -142,17 +144,17 @@ func describeHealth(report health.Report, now time.Time) string {
 	return text
 }
 
-// maxListed bounds each list. A large cluster can have hundreds of failing nodes, for one reason.
+// maxListed limits each list of conditions. A large cluster can have hundreds of nodes that fail for the same reason.
 const maxListed = 10
 
 func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condition) {
 	for _, c := range conditions[:min(len(conditions), maxListed)] {
 		fmt.Fprintf(b, "  %s%s\n", prefix, printable.Line(c.Cause()))
 	}
-	writeMore(b, len(conditions))
+	writeOmittedCount(b, len(conditions))
 }
 
-func writeMore(b *strings.Builder, total int) {
+func writeOmittedCount(b *strings.Builder, total int) {
 	if total > maxListed {
 		fmt.Fprintf(b, "  %s\n", printable.More(total-maxListed))
 	}
@@ -168,7 +170,7 @@ func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.
 			fmt.Fprintf(b, "    %s\n", printable.Line(line))
 		}
 	}
-	writeMore(b, len(conditions))
+	writeOmittedCount(b, len(conditions))
 }
 
 func describeCondition(c condition.Condition, now time.Time) (lines []string) {
@@ -189,9 +191,10 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	return append(lines, "code: "+string(c.Code))
 }
 
-// formatClock is a local time, with its date unless that is today.
+// formatClock formats t in local time, and includes the date unless it is today.
 func formatClock(t, now time.Time) string {
-	t, now = t.Local(), now.Local()
+	t = t.Local()
+	now = now.Local()
 	if t.YearDay() == now.YearDay() && t.Year() == now.Year() {
 		return t.Format("15:04")
 	}

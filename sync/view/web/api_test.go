@@ -25,7 +25,7 @@ func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
 	must(t, err, doc.Validate(t.Context()))
 	router, err := gorillamux.NewRouter(doc)
 	must(t, err)
-	filled := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.shelf.runs(ha, 1)[0].Record.ID)
+	filled := strings.NewReplacer("{cluster}", ha, "{commit}", commit, "{id}", b.store.finishedRuns(ha, 1)[0].Record.ID)
 	for path := range doc.Paths.Map() {
 		if path == "/events" {
 			continue // which has no end

@@ -18,12 +18,12 @@ type Backup struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// SetBackups shows the backups of a cluster; nil if they are not verified.
+// SetBackups sets the backups to show for a cluster. backups is nil if they are not verified.
 func (b *Board) SetBackups(cluster string, backups []Backup) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !slices.Equal(b.backups[cluster], backups) {
 		b.backups[cluster] = backups
-		b.change()
+		b.notifyChangeLocked()
 	}
 }

@@ -20,31 +20,30 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// A Board keeps what reconciles did and do, for the pages. Its methods may be called from many goroutines at
-// once.
+// A Board stores the status of each cluster and its running and recent reconciles, for the UI. It is safe for concurrent use.
 type Board struct {
-	shelf shelf
+	store runStore
 	log   *slog.Logger
 	now   func() time.Time
 
-	mu      sync.Mutex
-	planned map[string]Run // by cluster: of the reconcile that goes on
-	running map[string]Run
-	found   map[string]Cluster
-	pauses  map[string]*state.Pause
-	heads   map[string]Head // by repository
-	changed chan struct{}   // closed at the next change
+	mu       sync.Mutex
+	planned  map[string]Run // plan of the current reconcile, by cluster
+	running  map[string]Run
+	statuses map[string]Cluster
+	pauses   map[string]*state.Pause
+	heads    map[string]Head // by repository
+	changed  chan struct{}   // closed and replaced at each change
 
 	rollouts      map[string][]rollouts.Record // by cluster
 	backups       map[string][]Backup          // by cluster
 	auditFailures map[string]Warning           // by repository
 }
 
-// A Head is the commit that a repository is followed to.
+// A Head is the commit of a repository that the service currently applies.
 type Head struct {
 	Repository string `json:"repository,omitempty"`
 	Commit     Commit `json:"commit"`
-	// Problems keep manifests of the commit from being applied.
+	// Problems are the errors that prevent manifests of the commit from being applied.
 	Problems []string `json:"problems,omitempty"`
 	// Warning is set while the audit log cannot be pushed to the repository.
 	Warning *Warning `json:"warning,omitempty"`
@@ -52,51 +51,53 @@ type Head struct {
 	clusters []string
 }
 
-// NewBoard is an empty one with a folder, of which nothing is read before Open.
+// NewBoard returns an empty board that stores runs in dir. It does no I/O; call [Board.Open] before use.
 func NewBoard(dir string, log *slog.Logger) *Board {
 	return &Board{
+		store: runStore{dir}, log: log, now: time.Now, changed: make(chan struct{}),
+		planned: map[string]Run{}, running: map[string]Run{}, statuses: map[string]Cluster{},
+		pauses: map[string]*state.Pause{}, heads: map[string]Head{},
 		rollouts: map[string][]rollouts.Record{}, auditFailures: map[string]Warning{}, backups: map[string][]Backup{},
-		shelf: shelf{dir}, log: log, now: time.Now, planned: map[string]Run{}, running: map[string]Run{}, found: map[string]Cluster{}, pauses: map[string]*state.Pause{}, heads: map[string]Head{}, changed: make(chan struct{}),
 	}
 }
 
-// Open takes up the pages of an earlier process, which has ended. Reconciles that it did not end are shown as
-// interrupted.
-func (b *Board) Open() error { return b.shelf.open() }
+// Open prepares the runs that an earlier process stored, and marks its unfinished ones as interrupted. That process must have
+// exited.
+func (b *Board) Open() error { return b.store.open() }
 
-// change is the end of every change. The board is locked.
-func (b *Board) change() {
+// notifyChangeLocked wakes all event streams. Call it after every change, with b.mu locked.
+func (b *Board) notifyChangeLocked() {
 	close(b.changed)
 	b.changed = make(chan struct{})
 }
 
-// next is closed when something changes.
-func (b *Board) next() <-chan struct{} {
+// nextChange returns a channel that is closed at the next change of the board.
+func (b *Board) nextChange() <-chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.changed
 }
 
-// Planned hears of the plan of a reconcile before anything of it happens.
+// Planned stores the plan of a reconcile. Call it before the first step runs.
 func (b *Board) Planned(p render.Plan) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.planned[p.Cluster] = planOf(p)
+	b.planned[p.Cluster] = newRunFromPlan(p)
 }
 
-// Progress hears how a step ended.
+// Progress updates the outcome of one step in the cluster's running reconcile, if there is one.
 func (b *Board) Progress(cluster string, step audit.Step) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if run, on := b.running[cluster]; on {
+	if run, isRunning := b.running[cluster]; isRunning {
 		run.Record.Steps = slices.Clone(run.Record.Steps) // a request may be reading the old ones
-		run.take(step)
+		run.updateStep(step)
 		b.running[cluster] = run
-		b.change()
+		b.notifyChangeLocked()
 	}
 }
 
-// SetStatus shows the status of a cluster at a commit.
+// SetStatus sets the status to show for a cluster, and the commit that it refers to.
 func (b *Board) SetStatus(s status.Status, commit Commit) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -105,29 +106,29 @@ func (b *Board) SetStatus(s status.Status, commit Commit) {
 		c.ZoneLoss = nil
 	}
 	if s.Health.State == health.Unknown {
-		c.ControlPlane = nil // what was seen last would read as healthy
+		c.ControlPlane = nil // the last observation would appear healthy
 	}
 	if len(s.Stages) > 0 && s.Sync == status.Progressing {
 		c.Ends = b.now().Add(s.StagesTake)
 	}
-	b.found[s.Name] = c
-	b.change()
+	b.statuses[s.Name] = c
+	b.notifyChangeLocked()
 }
 
-// SetPause shows the pause of a cluster; nil for none.
+// SetPause sets the pause to show for a cluster. pause is nil if the cluster is not paused.
 func (b *Board) SetPause(cluster string, pause *state.Pause) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !reflect.DeepEqual(b.pauses[cluster], pause) {
 		b.pauses[cluster] = pause
-		b.change()
+		b.notifyChangeLocked()
 	}
 }
 
-// Follow hears of the commit that a repository is followed to from now on. Clusters that it describes no longer leave
-// the board; what was done to them stays to be read. also are clusters that are reconciled without valid manifests.
-func (b *Board) Follow(repository string, commit Commit, units map[string]manifests.Unit, also ...string) {
-	head := Head{Repository: repository, Commit: commit, clusters: slices.Clone(also)}
+// Follow sets the head commit of a repository. Clusters that the commit no longer defines are removed from the board, but their
+// history stays available. extraClusters are the clusters that are reconciled without valid manifests.
+func (b *Board) Follow(repository string, commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
+	head := Head{Repository: repository, Commit: commit, clusters: slices.Clone(extraClusters)}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		for _, p := range units[path].Errors() {
 			head.Problems = append(head.Problems, p.String())
@@ -138,85 +139,91 @@ func (b *Board) Follow(repository string, commit Commit, units map[string]manife
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(head.Problems) > 0 { // they may be why a cluster is not described any more
+	if len(head.Problems) > 0 { // an invalid manifest may be why a cluster is missing, so keep the previous clusters
 		head.clusters = append(head.clusters, b.heads[repository].clusters...)
 	}
 	b.heads[repository] = head
-	b.change()
+	b.notifyChangeLocked()
 }
 
-// Trail is an auditor that the board hears with. Subject is the first line of a commit's message.
+// Trail returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first
+// line of a commit's message.
 func (b *Board) Trail(next audit.Recorder, subject func(commit string) string) audit.Recorder {
-	return trail{b, subject, next}
+	return boardRecorder{b, subject, next}
 }
 
-type trail struct {
+// boardRecorder wraps an [audit.Recorder], and mirrors the start and end of each reconcile on a [Board].
+type boardRecorder struct {
 	board   *Board
 	subject func(commit string) string
 	audit.Recorder
 }
 
-func (t trail) Begin(r audit.Record) error {
+func (rec boardRecorder) Begin(r audit.Record) error {
 	r.ID = cmp.Or(r.ID, rand.Text())
-	if err := t.Recorder.Begin(r); err != nil {
+	if err := rec.Recorder.Begin(r); err != nil {
 		return err
 	}
-	subject := t.subject(r.Commit)
-	t.keep(r.Cluster, func(b *Board) error {
+	subject := rec.subject(r.Commit)
+	rec.updateBoard(r.Cluster, func(b *Board) error {
 		run := b.planned[r.Cluster]
 		run.Record = r
 		run.Subject = subject
 		b.running[r.Cluster] = run
-		return b.shelf.write(run)
+		return b.store.write(run)
 	})
 	return nil
 }
 
-func (t trail) Record(ctx context.Context, r audit.Record) error {
-	subject := t.subject(r.Commit)
-	t.keep(r.Cluster, func(b *Board) error {
+func (rec boardRecorder) Record(ctx context.Context, r audit.Record) error {
+	subject := rec.subject(r.Commit)
+	rec.updateBoard(r.Cluster, func(b *Board) error {
 		r.ID = cmp.Or(r.ID, b.running[r.Cluster].Record.ID, rand.Text())
-		return b.end(r, subject)
+		return b.finishRunLocked(r, subject)
 	})
-	return t.Recorder.Record(ctx, r)
+	return rec.Recorder.Record(ctx, r)
 }
 
-// Forget lets go of a reconcile that neither changed nor refused anything.
-func (t trail) Forget(cluster string) error {
-	t.keep(cluster, func(b *Board) error {
-		if run, begun := b.stop(cluster); begun {
-			return b.shelf.remove(run)
+// Forget removes a reconcile that neither changed nor refused anything.
+func (rec boardRecorder) Forget(cluster string) error {
+	rec.updateBoard(cluster, func(b *Board) error {
+		if run, begun := b.takeRunLocked(cluster); begun {
+			return b.store.remove(run)
 		}
 		return nil
 	})
-	return t.Recorder.Forget(cluster)
+	return rec.Recorder.Forget(cluster)
 }
 
-func (t trail) Interrupt(ctx context.Context, cluster, reason string) error {
-	t.keep(cluster, func(b *Board) error {
-		run, begun := b.stop(cluster)
+func (rec boardRecorder) Interrupt(ctx context.Context, cluster, reason string) error {
+	rec.updateBoard(cluster, func(b *Board) error {
+		run, begun := b.takeRunLocked(cluster)
 		if !begun {
 			return nil
 		}
-		run.Record.Result, run.Record.Reason, run.Record.Ended = audit.Interrupted, reason, b.now()
-		return b.shelf.keep(run)
+		run.Record.Result = audit.Interrupted
+		run.Record.Reason = reason
+		run.Record.Ended = b.now()
+		return b.store.writeAndPrune(run)
 	})
-	return t.Recorder.Interrupt(ctx, cluster, reason)
+	return rec.Recorder.Interrupt(ctx, cluster, reason)
 }
 
-// keep changes the board. A page that cannot be kept is logged and stops nothing: the trail has all of it.
-func (t trail) keep(cluster string, change func(*Board) error) {
-	t.board.mu.Lock()
-	defer t.board.mu.Unlock()
-	err := change(t.board)
-	t.board.change()
+// updateBoard calls change with the board locked, and notifies browsers. An error is only logged, because the audit log has the
+// same data.
+func (rec boardRecorder) updateBoard(cluster string, change func(*Board) error) {
+	rec.board.mu.Lock()
+	defer rec.board.mu.Unlock()
+	err := change(rec.board)
+	rec.board.notifyChangeLocked()
 	if err != nil {
-		t.board.log.Warn("the page of a reconcile was not kept", "cluster", cluster, "error", err)
+		rec.board.log.Warn("the page of a reconcile was not kept", "cluster", cluster, "error", err)
 	}
 }
 
-// stop takes the reconcile that goes on from the board.
-func (b *Board) stop(cluster string) (run Run, begun bool) {
+// takeRunLocked removes the cluster's current reconcile from the board and returns it. If begun is false, the run has only its
+// plan. b.mu must be locked.
+func (b *Board) takeRunLocked(cluster string) (run Run, begun bool) {
 	run, begun = b.running[cluster]
 	if !begun {
 		run = b.planned[cluster]
@@ -226,23 +233,23 @@ func (b *Board) stop(cluster string) (run Run, begun bool) {
 	return run, begun
 }
 
-// end keeps a reconcile that ended, unless it only repeats the one before it.
-func (b *Board) end(r audit.Record, subject string) error {
-	run, begun := b.stop(r.Cluster)
+// finishRunLocked stores a finished reconcile, unless it only repeats the previous one. b.mu must be locked.
+func (b *Board) finishRunLocked(r audit.Record, subject string) error {
+	run, begun := b.takeRunLocked(r.Cluster)
 	if begun {
-		r.Began = run.Record.Began // its page keeps its name
+		r.Began = run.Record.Began // the file name contains this time
 	}
 	run.Record = r
 	run.Subject = subject
-	if before := b.shelf.runs(r.Cluster, 1); len(before) > 0 && run.repeats(before[0]) {
-		return b.shelf.remove(run)
+	if before := b.store.finishedRuns(r.Cluster, 1); len(before) > 0 && run.isRepeatOf(before[0]) {
+		return b.store.remove(run)
 	}
-	return b.shelf.keep(run)
+	return b.store.writeAndPrune(run)
 }
 
-// cluster is one as it is known, with the reconcile that goes on. The board is locked.
-func (b *Board) cluster(name string) Cluster {
-	c, known := b.found[name]
+// clusterLocked returns a cluster's status with its pause, rollouts, backups and running reconcile. b.mu must be locked.
+func (b *Board) clusterLocked(name string) Cluster {
+	c, known := b.statuses[name]
 	if !known {
 		c = Cluster{Status: status.NotReconciled(name)}
 	}
@@ -250,15 +257,15 @@ func (b *Board) cluster(name string) Cluster {
 	c.Pause = b.pauses[name]
 	c.Rollouts = b.rollouts[name]
 	c.Backups = b.backups[name]
-	if run, on := b.running[name]; on {
+	if run, isRunning := b.running[name]; isRunning {
 		c.Running = &run
 	}
 	return c
 }
 
-// clusters are all that are followed, the one that needs a person most urgently first; the commits to which they are; and
-// the names of others of which something is kept.
-func (b *Board) clusters() (all []Cluster, heads []Head, others []string) {
+// listClusters returns the managed clusters, most urgent first, and the head of each repository. others names the clusters that
+// are no longer managed but still have stored runs.
+func (b *Board) listClusters() (all []Cluster, heads []Head, others []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	names := slices.Collect(maps.Keys(b.running))
@@ -273,9 +280,9 @@ func (b *Board) clusters() (all []Cluster, heads []Head, others []string) {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for _, name := range names {
-		all = append(all, b.cluster(name))
+		all = append(all, b.clusterLocked(name))
 	}
 	slices.SortStableFunc(all, func(a, b Cluster) int { return status.Compare(a.Status, b.Status) })
-	others = slices.DeleteFunc(b.shelf.clusters(), func(name string) bool { return slices.Contains(names, name) })
+	others = slices.DeleteFunc(b.store.listClusters(), func(name string) bool { return slices.Contains(names, name) })
 	return all, heads, others
 }

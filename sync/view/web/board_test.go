@@ -223,10 +223,10 @@ func TestAReconcileThatChangedNothingLeavesNoPage(t *testing.T) {
 	b := board(t)
 	trail := b.heardBy(&paper{})
 	must(t, trail.Begin(begun()), trail.Forget(ha))
-	if _, known := b.runs(ha, commit); known {
+	if _, known := b.historyPage(ha, commit); known {
 		t.Error("there is a page")
 	}
-	if left, _ := filepath.Glob(filepath.Join(b.shelf.dir, "*", "*")); len(left) > 0 {
+	if left, _ := filepath.Glob(filepath.Join(b.store.dir, "*", "*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }
@@ -241,7 +241,7 @@ func TestARefusalThatIsSaidAgainIsShownOnce(t *testing.T) {
 		must(t, trail.Record(t.Context(), r))
 	}
 	var reasons []string
-	for _, r := range slices.Backward(b.shelf.runs(ha, perCluster)) {
+	for _, r := range slices.Backward(b.store.finishedRuns(ha, maxRunsPerCluster)) {
 		reasons = append(reasons, r.Record.Reason)
 	}
 	if d := cmp.Diff([]string{"the VPC may not move", "the subnet may not move"}, reasons); d != "" {
@@ -262,7 +262,7 @@ func TestPagesOutliveTheProcess(t *testing.T) {
 
 	second := boardIn(t, dir)
 	shows(t, second, "/runs/"+ha, "interrupted: the service stopped in the middle of this reconcile", "changed")
-	if n := len(second.shelf.runs(ha, perCluster)); n != 2 {
+	if n := len(second.store.finishedRuns(ha, maxRunsPerCluster)); n != 2 {
 		t.Errorf("%d pages", n)
 	}
 }
@@ -270,28 +270,28 @@ func TestPagesOutliveTheProcess(t *testing.T) {
 func TestOldPagesMakePlaceForNewOnes(t *testing.T) {
 	b := board(t)
 	trail := b.heardBy(&paper{})
-	for i := range perCluster + 5 {
+	for i := range maxRunsPerCluster + 5 {
 		r := ended(audit.Changed, "")
 		r.Began = noon.Add(time.Duration(i) * time.Minute)
 		must(t, trail.Record(t.Context(), r))
 	}
-	files, err := filepath.Glob(filepath.Join(b.shelf.dir, ha, "*"))
-	known := b.shelf.runs(ha, perCluster+1)
-	if err != nil || len(files) != perCluster || len(known) != perCluster {
+	files, err := filepath.Glob(filepath.Join(b.store.dir, ha, "*"))
+	known := b.store.finishedRuns(ha, maxRunsPerCluster+1)
+	if err != nil || len(files) != maxRunsPerCluster || len(known) != maxRunsPerCluster {
 		t.Fatalf("%d files, %d known: %v", len(files), len(known), err)
 	}
-	if oldest := known[perCluster-1].Record.Began; !oldest.Equal(noon.Add(5 * time.Minute)) {
+	if oldest := known[maxRunsPerCluster-1].Record.Began; !oldest.Equal(noon.Add(5 * time.Minute)) {
 		t.Errorf("the oldest is of %s", oldest)
 	}
 }
 
 // TestAPageThatCannotBeKeptStopsNothing has a file where the folder should be.
 func TestAServiceStartsAfterOneThatWasKilledWhileItWroteAPage(t *testing.T) {
-	s, run := shelf{t.TempDir()}, Run{Record: begun()}
+	s, run := runStore{t.TempDir()}, Run{Record: begun()}
 	run.Record.ID = "ONE"
-	file, err := s.file(run)
+	file, err := s.filePath(run)
 	must(t, err, s.write(run), os.WriteFile(file+".new", []byte("{"), 0o600), s.open())
-	if runs := s.runs(ha, 2); len(runs) != 1 || runs[0].Record.Result != audit.Interrupted {
+	if runs := s.finishedRuns(ha, 2); len(runs) != 1 || runs[0].Record.Result != audit.Interrupted {
 		t.Errorf("the pages have %+v", runs)
 	}
 }
@@ -346,7 +346,7 @@ func TestWhatIsNotKnownIsNotFound(t *testing.T) {
 	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
 	h, _ := healthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler()})
-	id := b.shelf.runs(ha, 1)[0].Record.ID
+	id := b.store.finishedRuns(ha, 1)[0].Record.ID
 	for _, path := range []string{"/runs/other", "/runs/" + ha + "/" + strings.Repeat("b", 40), "/runs/" + ha + "/" + commit + "/none",
 		"/runs/" + ha + "/" + strings.Repeat("b", 40) + "/" + id, "/runs/..%2f..%2fetc/passwd", "/style.css"} {
 		if w := get(t, handler, path); w.Code != http.StatusNotFound {
@@ -366,7 +366,7 @@ func TestNoPageLeadsOutOfItsFolder(t *testing.T) {
 		r := ended(audit.Changed, "")
 		r.Cluster = name
 		r.ID = "ID"
-		if err := b.end(r, ""); err == nil {
+		if err := b.finishRunLocked(r, ""); err == nil {
 			t.Errorf("%q was kept", name)
 		}
 	}
@@ -468,7 +468,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 	if err != nil || len(files) != maxPlans {
 		t.Errorf("%d plans: %v", len(files), err)
 	}
-	last, found := plans.read(fmt.Sprintf("%040x", maxPlans+2), ha)
+	last, found := plans.readPlan(fmt.Sprintf("%040x", maxPlans+2), ha)
 	if !found || len(last.Plan) > maxPlanText+100 || !strings.HasSuffix(last.Plan, "one more line\nCut here: the plan is too long for this page.\n") {
 		t.Errorf("found %v, %d bytes", found, len(last.Plan))
 	}
@@ -526,7 +526,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	b.reconciled("b.example.com", raise, waits(condition.AWS))
 	b.reconciled("c.example.com", raise, reconcile.Result{Err: errors.New("no route to host")})
 	b.reconciled("d.example.com", raise, waits(condition.Author))
-	all, _, _ := b.clusters()
+	all, _, _ := b.listClusters()
 	var got []string
 	for _, c := range all {
 		got = append(got, c.Name[:1]+" "+string(c.Health.State)+" "+string(c.Sync))
@@ -563,7 +563,7 @@ func TestUnknownHealthHidesWhatWasSeenBefore(t *testing.T) {
 func TestAClusterIsShownByZone(t *testing.T) {
 	b := board(t)
 	b.reconciled(ha, raise, roll())
-	all, _, _ := b.clusters()
+	all, _, _ := b.listClusters()
 	want := []status.Node{
 		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},
 		{Group: "b", Zone: "us-east-1b", Instance: "i-0b", Launched: noon, State: "leaving", Turn: 1, Balancer: "draining", Members: []status.Member{{Etcd: "events", Name: "b", Role: "unhealthy", Reason: "it does not answer"}, {Etcd: "main", Name: "b", Role: "follower", Behind: 14, Attached: true}},

@@ -125,7 +125,7 @@ func TestABrowserShowsThePageOfAPlan(t *testing.T) {
 // TestABrowserRunsNothingThatAPageHolds puts scripts and styles into a page past its template.
 func TestABrowserRunsNothingThatAPageHolds(t *testing.T) {
 	b := open(t)
-	server := httptest.NewServer(careful(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(withSecurityHeaders(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		w.Write([]byte(`<title>before</title><style>p { color: rgb(1, 2, 3) }</style><p style="margin: 77px">x</p><script>document.title = "after"</script>`))
 	})))

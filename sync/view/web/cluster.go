@@ -10,19 +10,20 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// A Cluster is its status, with what else the pages show of it.
+// A Cluster is a cluster's status together with the other data that the UI and the API show for it. Most of its methods are
+// called only from pages/pages.html.
 type Cluster struct {
 	status.Status
 	Commit Commit `json:"commit"`
 	// Pause is set while an operator has paused the cluster. The annotation quorate.dev/paused shows in Conditions only.
 	Pause *state.Pause `json:"pause,omitempty"`
-	// Backups is set if they are verified.
+	// Backups is set if the cluster's backups are verified.
 	Backups []Backup `json:"backups,omitempty"`
-	// Ends is when all stages are finished, if nothing holds that up.
+	// Ends is the estimated time at which all stages finish. It is zero unless the sync is progressing.
 	Ends time.Time `json:"ends,omitzero"`
-	// Rollouts are the latest ones, newest first.
+	// Rollouts are the recent rollouts, newest first.
 	Rollouts []rollouts.Record `json:"rollouts,omitempty"`
-	// Running is the reconcile that goes on.
+	// Running is the reconcile in progress, if any.
 	Running *Run `json:"running,omitempty"`
 }
 
@@ -33,7 +34,7 @@ type Commit struct {
 	Author  string `json:"author,omitempty"`
 }
 
-// Reason is [status.Status.Why] for templates; nil if there is none.
+// Reason returns [status.Status.Why] for templates, or nil if there is no condition.
 func (c Cluster) Reason() *condition.Condition {
 	if why := c.Why(); why.Code != "" {
 		return &why
@@ -41,19 +42,19 @@ func (c Cluster) Reason() *condition.Condition {
 	return nil
 }
 
-// Text describes a cluster that has no reason to show.
+// Text returns the sentence to show for a cluster whose [Cluster.Reason] is nil.
 func (c Cluster) Text() string {
 	if !c.Applied {
 		return "Changes were applied. The next reconcile verifies them."
 	}
-	text := "In sync with commit " + short(c.Commit.Hash)
+	text := "In sync with commit " + shortHash(c.Commit.Hash)
 	if len(c.Notices) > 0 {
 		text += "; " + condition.Join(c.Notices).String()
 	}
 	return text + "."
 }
 
-// Problems are the findings of health, and then the conditions of the sync.
+// Problems returns the health findings, if health needs attention, followed by the sync conditions.
 func (c Cluster) Problems() []condition.Condition {
 	if !c.Health.NeedsAttention() {
 		return c.Conditions
@@ -61,7 +62,7 @@ func (c Cluster) Problems() []condition.Condition {
 	return slices.Concat(c.Health.Findings, c.Conditions)
 }
 
-// Tone is the axis that colors the cluster: bad health, or else the sync.
+// Tone returns the state that determines the cluster's color: its health if that needs attention, and otherwise its sync state.
 func (c Cluster) Tone() string {
 	if c.Health.NeedsAttention() {
 		return string(c.Health.State)
@@ -69,7 +70,7 @@ func (c Cluster) Tone() string {
 	return string(c.Sync)
 }
 
-// Summarize is the status without the layout, for a cluster that was read from the API.
+// Summarize converts a Cluster that was decoded from the API to a status, without the layout.
 func (c Cluster) Summarize() status.Status {
 	s := c.Status
 	s.Commit = c.Commit.Hash

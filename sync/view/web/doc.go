@@ -1,4 +1,4 @@
-// Package web answers: what does the service show to a browser, a health probe or Prometheus?
+// Package web serves the web UI, its JSON API, the health probes and the metrics endpoint.
 //
 // Start with [Handler], which has the routes. A [Board] stores the results of reconciles, [Plans] stores the plans of pull
 // requests, and [Health] answers liveness and readiness probes. The pages are also served as JSON: see pages/openapi.yaml.

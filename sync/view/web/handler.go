@@ -18,231 +18,237 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Config is what is shown, and to whom.
+// Config configures [Handler].
 type Config struct {
 	Health  *Health
 	Board   *Board
 	Plans   *Plans
 	Metrics http.Handler
-	// SignIn says who may see the pages; nil shows them to this host only.
+	// SignIn configures who may use the UI. If it is nil, only clients on this host may.
 	SignIn *SignIn
-	// Check, if set, has a cluster reconciled now, because a person asked for that.
+	// Check, if set, starts a reconcile of the cluster at the request of the user named by.
 	Check func(cluster, by string)
 	// Pause and Resume return once the state store has the change. They are nil for a plan-only service.
 	Pause, Resume func(ctx context.Context, cluster string, r state.Request) error
-	// Public is the public URL of the pages; empty if only by the address that is listened at. A path in
-	// it is that of a proxy, which takes it away.
+	// Public is the UI's external URL, or nil if it has none. If the URL has a path, a reverse proxy must strip it.
 	Public *url.URL
-	// Names are further ones that the service is asked by; one that begins with a dot stands for all that end so.
+	// Names are additional allowed host names. A name that begins with a dot matches all of its subdomains.
 	Names []string
 }
 
-// Handler answers on /healthz, /readyz and /metrics, and shows pages below /, and the same as JSON below /api. Who asks
-// by a name that is not the service's own learns nothing but its health.
+// Handler serves /healthz, /readyz, /metrics, the pages below /, and the same data as JSON below /api. A request with an unknown
+// host name gets only /healthz and /readyz.
 func Handler(c Config) http.Handler {
-	l := linksOf(c.Public)
+	l := newLinks(c.Public)
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", probe(c.Health.Alive))
-	mux.HandleFunc("GET /readyz", probe(c.Health.Ready))
+	mux.HandleFunc("GET /healthz", probeHandler(c.Health.Alive))
+	mux.HandleFunc("GET /readyz", probeHandler(c.Health.Ready))
 	mux.Handle("GET /metrics", c.Metrics)
 	for _, file := range []string{"/assets/style.css", "/assets/live.js", "/assets/icon.svg", "/api/openapi.yaml"} {
-		mux.HandleFunc("GET "+file, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/"+path.Base(file)) })
+		mux.HandleFunc("GET "+file, func(w http.ResponseWriter, r *http.Request) {
+			http.ServeFileFS(w, r, embeddedFiles, "pages/"+path.Base(file))
+		})
 	}
-	mux.HandleFunc("GET /api/events", c.Board.events)
-	mux.HandleFunc("POST /clusters/{cluster}/check", c.operatorAction(l, c.Check != nil, c.check))
-	mux.HandleFunc("POST /clusters/{cluster}/pause", c.operatorAction(l, c.Pause != nil, c.pause))
-	mux.HandleFunc("POST /clusters/{cluster}/resume", c.operatorAction(l, c.Resume != nil, c.resume))
+	mux.HandleFunc("GET /api/events", c.Board.serveEvents)
+	mux.HandleFunc("POST /clusters/{cluster}/check", c.operatorAction(l, c.Check != nil, c.handleCheck))
+	mux.HandleFunc("POST /clusters/{cluster}/pause", c.operatorAction(l, c.Pause != nil, c.handlePause))
+	mux.HandleFunc("POST /clusters/{cluster}/resume", c.operatorAction(l, c.Resume != nil, c.handleResume))
 	for path, v := range c.views() {
-		mux.HandleFunc("GET "+cmp.Or(v.path, path), l.show(v))
-		mux.HandleFunc("GET /api"+path, l.tell(v))
+		mux.HandleFunc("GET "+cmp.Or(v.path, path), l.serveHTML(v))
+		mux.HandleFunc("GET /api"+path, l.serveJSON(v))
 	}
-	enter := local
+	authorize := requireLoopback
 	if c.SignIn != nil {
-		enter = (&door{SignIn: *c.SignIn, links: l, sessions: map[string]session{}}).guard
+		authorize = (&authenticator{SignIn: *c.SignIn, links: l, sessions: map[string]session{}}).requireSignIn
 	}
-	return careful(c.asked(http.NewCrossOriginProtection().Handler(enter(mux))))
+	return withSecurityHeaders(c.requireKnownHost(http.NewCrossOriginProtection().Handler(authorize(mux))))
 }
 
-// A view finds what a page and an answer of the API tell; false if nothing is known of it.
+// A view is one resource that is served both as an HTML page and as JSON.
 type view struct {
-	path, template string // the path is that of the API where it is empty
-	find           func(*http.Request) (page, bool)
+	path, template string // an empty path means the API's path without /api
+	// buildPage returns false if the resource does not exist.
+	buildPage func(*http.Request) (page, bool)
 }
 
+// views returns all views, by their path below /api.
 func (c Config) views() map[string]view {
 	return map[string]view{
-		"/clusters": {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.index(), true }},
+		"/clusters": {"/{$}", "clusters", func(*http.Request) (page, bool) { return c.Board.indexPage(), true }},
 		"/clusters/{cluster}": {"", "cluster", func(r *http.Request) (page, bool) {
-			p, found := c.Board.ofCluster(r.PathValue("cluster"), c.Plans)
+			p, found := c.Board.clusterPage(r.PathValue("cluster"), c.Plans)
 			p.CanPause = c.Pause != nil
 			return p, found
 		}},
-		"/runs/{cluster}": {"", "runs", func(r *http.Request) (page, bool) { return c.Board.runs(r.PathValue("cluster"), "") }},
+		"/runs/{cluster}": {"", "runs", func(r *http.Request) (page, bool) { return c.Board.historyPage(r.PathValue("cluster"), "") }},
 		"/runs/{cluster}/{commit}": {"", "runs", func(r *http.Request) (page, bool) {
-			return c.Board.runs(r.PathValue("cluster"), r.PathValue("commit"))
+			return c.Board.historyPage(r.PathValue("cluster"), r.PathValue("commit"))
 		}},
 		"/runs/{cluster}/{commit}/{id}": {"", "reconcile", func(r *http.Request) (page, bool) {
-			return c.Board.ofRun(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
+			return c.Board.runPage(r.PathValue("cluster"), r.PathValue("commit"), r.PathValue("id"))
 		}},
-		"/plans/{head}": {"", "plans", func(r *http.Request) (page, bool) { return c.Plans.index(r.PathValue("head")) }},
+		"/plans/{head}": {"", "plans", func(r *http.Request) (page, bool) { return c.Plans.commitPage(r.PathValue("head")) }},
 		"/plans/{head}/{cluster}": {"", "plan", func(r *http.Request) (page, bool) {
-			return c.Plans.page(r.PathValue("head"), r.PathValue("cluster"))
+			return c.Plans.planPage(r.PathValue("head"), r.PathValue("cluster"))
 		}},
 	}
 }
 
-// maxForm bounds the body of a form, in bytes.
-const maxForm = 8 << 10
+// maxFormBytes limits the body of a POST request.
+const maxFormBytes = 8 << 10
 
 var errNoReason = errors.New("enter a reason, so that others know why the cluster is paused")
 
-// operatorAction handles a button on the page of a cluster, and leads back there.
+// operatorAction returns the handler for a button on a cluster's page. The handler checks that the user is an operator, calls
+// act, and redirects to that page. It responds with 404 if available is false or the cluster is unknown.
 func (c Config) operatorAction(l links, available bool, act func(r *http.Request, cluster string) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cluster := r.PathValue("cluster")
-		if !whoAsks(r).Operator {
+		if !requestUser(r).Operator {
 			http.Error(w, "Only operators may do this, and you are a viewer.", http.StatusForbidden)
 			return
 		}
-		if _, known := c.Board.ofCluster(cluster, nil); !known || !available {
+		if _, known := c.Board.clusterPage(cluster, nil); !known || !available {
 			http.NotFound(w, r)
 			return
 		}
-		r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+		r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 		switch err := act(r, cluster); {
 		case errors.Is(err, errNoReason):
-			l.say(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
+			l.writeMessagePage(w, http.StatusBadRequest, cluster+" was not paused", err.Error())
 		case err != nil:
-			l.say(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
+			l.writeMessagePage(w, http.StatusBadGateway, "The state store did not confirm the change", err.Error())
 		default:
 			http.Redirect(w, r, l.Link("clusters", cluster), http.StatusSeeOther)
 		}
 	}
 }
 
-func (c Config) check(r *http.Request, cluster string) error {
-	c.Check(cluster, whoAsks(r).Name)
+func (c Config) handleCheck(r *http.Request, cluster string) error {
+	c.Check(cluster, requestUser(r).Name)
 	return nil
 }
 
-func (c Config) pause(r *http.Request, cluster string) error {
-	request := requestFrom(r)
-	if request.Reason = strings.TrimSpace(r.PostFormValue("reason")); request.Reason == "" {
+func (c Config) handlePause(r *http.Request, cluster string) error {
+	request := newStateRequest(r)
+	request.Reason = strings.TrimSpace(r.PostFormValue("reason"))
+	if request.Reason == "" {
 		return errNoReason
 	}
 	return c.Pause(r.Context(), cluster, request)
 }
 
-func (c Config) resume(r *http.Request, cluster string) error {
-	return c.Resume(r.Context(), cluster, requestFrom(r))
+func (c Config) handleResume(r *http.Request, cluster string) error {
+	return c.Resume(r.Context(), cluster, newStateRequest(r))
 }
 
-func requestFrom(r *http.Request) state.Request {
-	return state.Request{By: cmp.Or(whoAsks(r).Name, "a local user of the UI"), Source: "ui"}
+func newStateRequest(r *http.Request) state.Request {
+	return state.Request{By: cmp.Or(requestUser(r).Name, "a local user of the UI"), Source: "ui"}
 }
 
-func linksOf(public *url.URL) links {
+func newLinks(public *url.URL) links {
 	if public == nil {
 		public = &url.URL{Path: "/"}
 	}
-	return links{public.JoinPath("/")} // an address without a path would give paths without a root
+	return links{public.JoinPath("/")} // a URL without a path would produce relative links
 }
 
-// careful tells browsers to make nothing of an answer but what it is.
-func careful(next http.Handler) http.Handler {
+// withSecurityHeaders adds headers that restrict content sources, MIME sniffing, cross-origin embedding and caching.
+func withSecurityHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Referrer-Policy", "same-origin") // no-referrer would keep browsers from saying whose page a form is on
+		h.Set("Referrer-Policy", "same-origin") // with no-referrer, browsers would hide the origin of a form
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		next.ServeHTTP(w, r)
 	})
 }
 
-// show writes a page.
-func (l links) show(v view) http.HandlerFunc {
+// serveHTML returns a handler that renders the view's template.
+func (l links) serveHTML(v view) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		l.answer(w, r, v, "text/html", func(body io.Writer, p page) error {
-			p.links, p.Who = l, whoAsks(r)
+		l.writeView(w, r, v, "text/html", func(body io.Writer, p page) error {
+			p.links = l
+			p.Who = requestUser(r)
 			return templates.ExecuteTemplate(body, v.template, p)
 		})
 	}
 }
 
-// tell writes what a page shows, as JSON.
-func (l links) tell(v view) http.HandlerFunc {
+// serveJSON returns a handler that writes the view's data as JSON.
+func (l links) serveJSON(v view) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		l.answer(w, r, v, "application/json", func(body io.Writer, p page) error { return json.NewEncoder(body).Encode(p.Data) })
+		l.writeView(w, r, v, "application/json", func(body io.Writer, p page) error { return json.NewEncoder(body).Encode(p.Data) })
 	}
 }
 
-const unknown = "The UI keeps only recent reconciles; run quorate history for older ones. If the service has just started, try again in a few seconds."
+const notFoundMessage = "The UI keeps only recent reconciles; run quorate history for older ones. If the service has just started, try again in a few seconds."
 
-// answer writes it whole or not at all.
-func (l links) answer(w http.ResponseWriter, r *http.Request, v view, kind string, write func(io.Writer, page) error) {
-	p, found := v.find(r)
+// writeView responds with the view's page, or with 404. It buffers the body, so that an encoding error never sends half a page.
+func (l links) writeView(w http.ResponseWriter, r *http.Request, v view, contentType string, encode func(io.Writer, page) error) {
+	p, found := v.buildPage(r)
 	switch {
-	case !found && kind == "text/html":
-		l.say(w, http.StatusNotFound, "Page not found", unknown)
+	case !found && contentType == "text/html":
+		l.writeMessagePage(w, http.StatusNotFound, "Page not found", notFoundMessage)
 		return
 	case !found:
-		http.Error(w, unknown, http.StatusNotFound)
+		http.Error(w, notFoundMessage, http.StatusNotFound)
 		return
 	}
 	var body bytes.Buffer
-	if err := write(&body, p); err != nil {
+	if err := encode(&body, p); err != nil {
 		http.Error(w, fmt.Sprintf("Cannot render the page: %v", err), http.StatusInternalServerError)
 		return
 	}
-	w.Header().Set("Content-Type", kind+"; charset=utf-8")
-	w.Write(bytes.Map(shown, body.Bytes()))
+	w.Header().Set("Content-Type", contentType+"; charset=utf-8")
+	w.Write(bytes.Map(dropUnprintable, body.Bytes()))
 }
 
-// say answers a person in a sentence, from which a way leads on.
-func (l links) say(w http.ResponseWriter, code int, title, text string) {
+// writeMessagePage responds with a page that has a title, one sentence and a link to the list of clusters.
+func (l links) writeMessagePage(w http.ResponseWriter, code int, title, text string) {
 	var body bytes.Buffer
-	_ = templates.ExecuteTemplate(&body, "said", page{links: l, Title: title, Path: []crumb{{Name: title}}, Data: text}) // it has only texts
+	_ = templates.ExecuteTemplate(&body, "said", page{links: l, Title: title, Path: []breadcrumb{{Name: title}}, Data: text}) // cannot fail: the data are plain strings
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(code)
-	w.Write(bytes.Map(shown, body.Bytes()))
+	w.Write(bytes.Map(dropUnprintable, body.Bytes()))
 }
 
-// shown leaves out what the texts of others could hold and no page does.
-func shown(c rune) rune {
+// dropUnprintable is a mapping for bytes.Map. It removes the unprintable characters that untrusted text could bring into a page.
+func dropUnprintable(c rune) rune {
 	if c == '\n' || c == '\t' || printable.Rune(c) {
 		return c
 	}
 	return -1
 }
 
-// Page is the URL of the page about a commit of a cluster.
+// Page returns the URL of the page with a cluster's reconciles for one commit.
 func Page(public *url.URL, cluster, commit string) string {
-	return linksOf(public).to("runs", cluster, commit)
+	return newLinks(public).absoluteURL("runs", cluster, commit)
 }
 
-// PlanPages are the URLs of the page about the plan of a cluster at a proposed commit, and the list of all
-// plans of that commit.
+// PlanPages returns the URL of one cluster's plan for a pull request commit, and the URL of the list of all plans for that
+// commit.
 func PlanPages(public *url.URL, head, cluster string) (one, all string) {
-	l := linksOf(public)
-	return l.to("plans", head, cluster), l.to("plans", head)
+	l := newLinks(public)
+	return l.absoluteURL("plans", head, cluster), l.absoluteURL("plans", head)
 }
 
-// Linked posts statuses with the address of the page that tells more. It is the same for a cluster and a
-// commit, whichever reconcile is the last, so that a status does not seem new because its page is.
+// Linked is a [commitstatus.Poster] that adds a link to the UI to each status. The link depends only on the cluster and the
+// commit, so that a new reconcile does not make an unchanged status appear new.
 type Linked struct {
 	Next   commitstatus.Poster
 	Public *url.URL
 }
 
-// linkedContexts are those of statuses about reconciles, before the name of the cluster.
+// linkedContexts are the context prefixes of the statuses that get a link. The cluster's name follows the prefix.
 var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}
 
-// Post fills in the address where there is none.
+// Post sets the URL of an apply or drift status that has none, and forwards the status to Next.
 func (l Linked) Post(ctx context.Context, s commitstatus.Status) error {
 	for _, prefix := range linkedContexts {
-		if cluster, is := strings.CutPrefix(s.Context, prefix); is && s.URL == "" && clusterName.MatchString(cluster) {
+		if cluster, hasPrefix := strings.CutPrefix(s.Context, prefix); hasPrefix && s.URL == "" && clusterNamePattern.MatchString(cluster) {
 			s.URL = Page(l.Public, cluster, s.Commit)
 		}
 	}

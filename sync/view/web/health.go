@@ -14,135 +14,145 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// stalled is how long the loop may take for one turn. It fetches the repository in it, which takes minutes
-// for a large one over a bad line; a loop that hangs longer is to be started anew.
-const stalled = 15 * time.Minute
+// stallTimeout is how long one iteration of a repository's loop may take before the liveness probe fails. An iteration includes
+// a Git fetch, which can take minutes for a large repository on a slow link.
+const stallTimeout = 15 * time.Minute
 
-// Health is what is known of the process itself. Its methods may be called from many goroutines at once.
+// Health tracks the liveness and readiness of the process. It is safe for concurrent use.
 type Health struct {
-	folder string
-	poll   time.Duration
-	now    func() time.Time
+	stateDir     string
+	pollInterval time.Duration
+	now          func() time.Time
 
-	mu    sync.Mutex
-	began time.Time
-	turns map[string]time.Time // the last of each repository's loop
-	// standby says that the service does not work now, and unready why it could not if it had to; empty if it could.
-	standby bool
-	unready string
-	reads   map[string]time.Time // when a repository was last read
-	// observed is how the last reconcile of each cluster could observe AWS.
-	observed map[string]error
+	mu            sync.Mutex
+	started       time.Time
+	lastIteration map[string]time.Time // by repository
+	// standby is set while this replica is not the leader. unreadyReason says why it could not take over, or is empty.
+	standby       bool
+	unreadyReason string
+	lastPoll      map[string]time.Time // time of the last successful poll, by repository
+	// observeErrors has the error from each cluster's last observation of AWS, or nil if it succeeded.
+	observeErrors map[string]error
 }
 
-// NewHealth is that of a service that works from a state folder and checks the repository every poll.
-func NewHealth(folder string, poll time.Duration) *Health {
-	return &Health{folder: folder, poll: cmp.Or(poll, 30*time.Second), now: time.Now, began: time.Now(), turns: map[string]time.Time{}, standby: true, unready: "it is not known yet which service leads", reads: map[string]time.Time{}, observed: map[string]error{}}
+// NewHealth returns the Health of a service that starts as a standby. dir is its state directory. interval is the time between
+// polls of a repository; zero means 30 seconds.
+func NewHealth(dir string, interval time.Duration) *Health {
+	return &Health{
+		stateDir: dir, pollInterval: cmp.Or(interval, 30*time.Second), now: time.Now, started: time.Now(),
+		standby: true, unreadyReason: "it is not known yet which service leads",
+		lastIteration: map[string]time.Time{}, lastPoll: map[string]time.Time{}, observeErrors: map[string]error{},
+	}
 }
 
-// Turn says that the loop around a repository turned, or that the process checked again whether it may begin.
+// Turn records that a repository's loop has run another iteration.
 func (h *Health) Turn(repository string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.turns[repository] = h.now()
+	h.lastIteration[repository] = h.now()
 }
 
-// Begin says that the state folder is ours.
+// Begin records that this replica has become the leader.
 func (h *Health) Begin() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.standby, h.began = false, h.now()
-	clear(h.turns) // the loops begin
+	h.standby = false
+	h.started = h.now()
+	clear(h.lastIteration) // the repositories' loops start now
 }
 
-// StandBy says that another service leads, and why this one is not ready to follow it; empty if it is.
-func (h *Health) StandBy(unready string) {
+// StandBy records that another replica is the leader, and counts as a loop iteration for [Health.Alive]. reason says why this
+// replica could not take over, or is empty if it could.
+func (h *Health) StandBy(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standby = true
-	h.unready = unready
-	clear(h.turns)
-	h.turns[""] = h.now()
+	h.unreadyReason = reason
+	clear(h.lastIteration)
+	h.lastIteration[""] = h.now()
 }
 
-// Read says how a check of a repository ended.
+// Read records the result of polling a repository.
 func (h *Health) Read(repository string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
-		h.reads[repository] = h.now()
+		h.lastPoll[repository] = h.now()
 	}
 }
 
-// Observed says how a reconcile could observe AWS.
+// Observed records whether a reconcile could observe the cluster in AWS.
 func (h *Health) Observed(cluster string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.observed[cluster] = err
+	h.observeErrors[cluster] = err
 }
 
 // Forget drops a cluster that is no longer managed. Its last success would keep the service ready for ever.
 func (h *Health) Forget(cluster string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.observed, cluster)
+	delete(h.observeErrors, cluster)
 }
 
-// Alive is an error if only a new process helps.
+// Alive implements the liveness probe. It returns an error if a loop has stalled, so that the process must be restarted.
 func (h *Health) Alive() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.turns) == 0 && h.overdue(h.began) {
+	if len(h.lastIteration) == 0 && h.isOverdue(h.started) {
 		return errors.New("the loop has not begun")
 	}
-	for _, turn := range h.turns {
-		if h.overdue(turn) {
-			return fmt.Errorf("a loop has not turned for %s", printable.Duration(h.now().Sub(turn)))
+	for _, last := range h.lastIteration {
+		if h.isOverdue(last) {
+			return fmt.Errorf("a loop has not turned for %s", printable.Duration(h.now().Sub(last)))
 		}
 	}
 	return nil
 }
 
-func (h *Health) overdue(turn time.Time) bool { return h.now().Sub(turn) > max(stalled, 5*h.poll) }
+func (h *Health) isOverdue(last time.Time) bool {
+	return h.now().Sub(last) > max(stallTimeout, 5*h.pollInterval)
+}
 
-// Ready is an error if the service cannot do its work now. Its sentences name no error of others: a client that
-// asks here may not be allowed to read them; they are in the log.
+// Ready implements the readiness probe. It returns an error if the service cannot do its work now. The error leaves out the
+// underlying cause, because the probe needs no sign-in. The cause is in the log.
 func (h *Health) Ready() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case h.standby && h.unready == "":
+	case h.standby && h.unreadyReason == "":
 		return nil
 	case h.standby:
-		return errors.New("standby: " + h.unready)
-	case len(h.reads) == 0:
+		return errors.New("standby: " + h.unreadyReason)
+	case len(h.lastPoll) == 0:
 		return errors.New("no repository was read yet")
-	case !h.reading():
+	case !h.hasRecentPoll():
 		return errors.New("no repository could be read for some time")
-	case h.blind():
+	case h.allObservationsFailed():
 		return errors.New("no cluster could be observed in AWS")
-	case !writable(h.folder):
+	case !isWritable(h.stateDir):
 		return errors.New("the state folder cannot be written to")
 	}
 	return nil
 }
 
-// reading reports that some repository was read lately: one poll that fails is weather, and one repository
-// that cannot be read does not keep the others from being worked on.
-func (h *Health) reading() bool {
-	grace := 3*h.poll + time.Minute
-	return slices.ContainsFunc(slices.Collect(maps.Values(h.reads)), func(read time.Time) bool { return h.now().Sub(read) <= grace })
+// hasRecentPoll reports whether any repository was polled successfully within about three poll intervals. A single failed poll
+// is normal, and one unreachable repository does not affect the others.
+func (h *Health) hasRecentPoll() bool {
+	grace := 3*h.pollInterval + time.Minute
+	return slices.ContainsFunc(slices.Collect(maps.Values(h.lastPoll)), func(polled time.Time) bool { return h.now().Sub(polled) <= grace })
 }
 
-// blind reports that the last check of every cluster failed; that some fail is their own trouble.
-func (h *Health) blind() bool {
-	ends := slices.Collect(maps.Values(h.observed))
-	return len(ends) > 0 && !slices.Contains(ends, nil)
+// allObservationsFailed reports whether the last observation of every cluster failed. Failures of only some clusters do not make
+// the service unready.
+func (h *Health) allObservationsFailed() bool {
+	errs := slices.Collect(maps.Values(h.observeErrors))
+	return len(errs) > 0 && !slices.Contains(errs, nil)
 }
 
-func writable(folder string) bool {
-	_ = os.MkdirAll(folder, 0o700) // it is a cache and may have been deleted; a failure shows below
-	f, err := os.CreateTemp(folder, "ready-*")
+func isWritable(dir string) bool {
+	_ = os.MkdirAll(dir, 0o700) // it is a cache and may have been deleted; a failure shows below
+	f, err := os.CreateTemp(dir, "ready-*")
 	if err != nil {
 		return false
 	}
@@ -150,10 +160,10 @@ func writable(folder string) bool {
 	return errors.Join(err, f.Close(), os.Remove(f.Name())) == nil
 }
 
-// probe answers 200 or 503, with a line that says why.
-func probe(ask func() error) http.HandlerFunc {
+// probeHandler responds with 200 if check succeeds, and otherwise with 503 and the error.
+func probeHandler(check func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		if err := ask(); err != nil {
+		if err := check(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}

@@ -64,9 +64,9 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 		"one cluster of two":              {func(h *Health, _ *clock) { h.Observed("two", away) }, true},
 		"the other cluster was removed":   {func(h *Health, _ *clock) { h.Observed("two", away); h.Forget("ha.example.com") }, false},
 		"a cluster that is seen again":    {func(h *Health, _ *clock) { h.Observed("ha.example.com", away); h.Observed("ha.example.com", nil) }, true},
-		"a deleted state folder":          {func(h *Health, _ *clock) { h.folder = filepath.Join(h.folder, "gone") }, true},
-		"an unwritable state folder":      {func(h *Health, _ *clock) { h.folder = "/dev/null/state" }, false},
-		"nothing was read since it began": {func(h *Health, _ *clock) { clear(h.reads) }, false},
+		"a deleted state folder":          {func(h *Health, _ *clock) { h.stateDir = filepath.Join(h.stateDir, "gone") }, true},
+		"an unwritable state folder":      {func(h *Health, _ *clock) { h.stateDir = "/dev/null/state" }, false},
+		"nothing was read since it began": {func(h *Health, _ *clock) { clear(h.lastPoll) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, clock := healthy(t)
@@ -74,7 +74,7 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 			if err := h.Ready(); (err == nil) != c.ready {
 				t.Errorf("ready: %v", err)
 			}
-			if left, err := os.ReadDir(h.folder); err == nil && len(left) > 0 {
+			if left, err := os.ReadDir(h.stateDir); err == nil && len(left) > 0 {
 				t.Errorf("it left %v", left)
 			}
 		})

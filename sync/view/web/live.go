@@ -7,32 +7,32 @@ import (
 )
 
 const (
-	// calm is how often a browser hears of changes at most, and beat how often it hears that there were none.
-	calm = time.Second
-	beat = 15 * time.Second
+	// minEventInterval is the shortest time between two events. heartbeatInterval is the idle time before a "nothing" event.
+	minEventInterval  = time.Second
+	heartbeatInterval = 15 * time.Second
 )
 
-// events tells a browser that something has changed, and it asks for its page again. All of them are told of the same
-// change, and what they see is what reconciles have left here: a page never calls AWS.
-func (b *Board) events(w http.ResponseWriter, r *http.Request) {
+// serveEvents streams server-sent events: "changed" when the board changes, and "nothing" as a heartbeat. After "changed",
+// live.js fetches its page again. That is cheap, because pages show stored results and never call AWS.
+func (b *Board) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // nginx would keep it back
-	out := http.NewResponseController(w)
-	for news := "changed"; ; { // the page may be older than the connection
-		next := b.next()
-		if _, err := fmt.Fprintf(w, "data: %s\n\n", news); err != nil || out.Flush() != nil {
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer the events
+	controller := http.NewResponseController(w)
+	for event := "changed"; ; { // the board may have changed between the page load and this request
+		changed := b.nextChange()
+		if _, err := fmt.Fprintf(w, "data: %s\n\n", event); err != nil || controller.Flush() != nil {
 			return
 		}
 		select {
-		case <-time.After(calm):
+		case <-time.After(minEventInterval):
 		case <-r.Context().Done():
 			return
 		}
 		select {
-		case <-next:
-			news = "changed"
-		case <-time.After(beat):
-			news = "nothing"
+		case <-changed:
+			event = "changed"
+		case <-time.After(heartbeatInterval):
+			event = "nothing"
 		case <-r.Context().Done():
 			return
 		}

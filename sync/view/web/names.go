@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// harmless are the paths that answer whatever they are asked as: load balancers probe by names of their own, and the
-// answers tell nothing of any cluster.
-var harmless = map[string]bool{"/healthz": true, "/readyz": true}
+// probePaths are served for any Host header. Load balancers send their own host names, and the responses reveal nothing about a
+// cluster.
+var probePaths = map[string]bool{"/healthz": true, "/readyz": true}
 
-// asked lets only those in who ask for this service by a name of it. The page of a stranger can have its own name lead
-// to this address, and its visitor's browser would then read all pages here for it (DNS rebinding); but it asks by that
-// name. With an address for a name no attacker can do so, which is how kubelet and Prometheus ask.
-func (c Config) asked(next http.Handler) http.Handler {
+// requireKnownHost rejects requests whose Host header is not a name of this service, to prevent DNS rebinding. In that attack, a
+// malicious site points its own name at this address, so that its visitor's browser reads the UI for it. Such requests carry the
+// attacker's name. IP addresses cannot be rebound, and are allowed for the kubelet and Prometheus.
+func (c Config) requireKnownHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if name := hostname(r.Host); !harmless[r.URL.Path] && !c.known(name) {
+		if name := normalizeHost(r.Host); !probePaths[r.URL.Path] && !c.isKnownHost(name) {
 			http.Error(w, "Unknown host name. Allow it with --public-url or --listen-name.", http.StatusMisdirectedRequest)
 			return
 		}
@@ -25,19 +25,20 @@ func (c Config) asked(next http.Handler) http.Handler {
 	})
 }
 
-func (c Config) known(name string) bool {
+// isKnownHost reports whether name is an IP address, localhost, the host of the public URL, or matches [Config.Names].
+func (c Config) isKnownHost(name string) bool {
 	if _, err := netip.ParseAddr(name); err == nil || name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
-	if c.Public != nil && name == hostname(c.Public.Host) {
+	if c.Public != nil && name == normalizeHost(c.Public.Host) {
 		return true
 	}
 	return slices.ContainsFunc(c.Names, func(own string) bool {
-		return name == hostname(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
+		return name == normalizeHost(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
 	})
 }
 
-// hostname is the name or address in a Host header, without its port and in one spelling.
-func hostname(host string) string {
+// normalizeHost returns the name or address in a Host header, in lower case and without port or trailing dot.
+func normalizeHost(host string) string {
 	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: host}).Hostname(), "."))
 }

@@ -17,26 +17,26 @@ import (
 )
 
 //go:embed pages
-var files embed.FS
+var embeddedFiles embed.FS
 
-// policy lets a page have its own style, script and icon, ask this service alone, and be shown inside nothing.
-const policy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+// contentSecurityPolicy allows only this service's own styles, scripts, images, requests and forms, and forbids framing.
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"stamp":           func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"moment":          func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 	"about":           render.About,
-	"took":            func(s audit.Step) string { return lasting(time.Duration(s.Milliseconds) * time.Millisecond) },
-	"outcome":         outcome,
-	"margins":         margins,
-	"short":           short,
+	"took":            func(s audit.Step) string { return formatStepDuration(time.Duration(s.Milliseconds) * time.Millisecond) },
+	"outcome":         formatStepOutcome,
+	"margins":         formatMargins,
+	"short":           shortHash,
 	"zoneLossColumns": zoneloss.Columns,
 	"join":            strings.Join,
 	"trim":            func(name, cluster string) string { return strings.TrimSuffix(name, "."+cluster) },
 	"class":           func(state any) string { return strings.ToLower(fmt.Sprint(state)) },
-}).ParseFS(files, "pages/*.html"))
+}).ParseFS(embeddedFiles, "pages/*.html"))
 
-func lasting(d time.Duration) string {
+func formatStepDuration(d time.Duration) string {
 	switch {
 	case d == 0:
 		return "–"
@@ -46,61 +46,63 @@ func lasting(d time.Duration) string {
 	return printable.Duration(d)
 }
 
-// outcome of a step: what is not known of a reconcile that goes on has not happened yet, as far as it is told.
-func outcome(s audit.Step, running bool) string {
+// formatStepOutcome returns the state of a step. In a running reconcile, "unknown" means that the step has not finished yet.
+func formatStepOutcome(s audit.Step, running bool) string {
 	if running && s.State == "unknown" {
 		return "not finished"
 	}
 	return s.State
 }
 
-// margins are how many members etcd has before, while and after instances go, told once if all etcd clusters have the same.
-func margins(all []render.Margin) string {
-	var each, same []string
+// formatMargins describes the etcd members before, during and after a stage. It merges the etcd clusters into one text if they
+// all have the same numbers.
+func formatMargins(all []render.Margin) string {
+	var perEtcd, unnamed []string
 	for _, m := range all {
-		each = append(each, "etcd "+m.String())
+		perEtcd = append(perEtcd, "etcd "+m.String())
 		m.Etcd = "etcd"
-		same = append(same, m.String())
+		unnamed = append(unnamed, m.String())
 	}
-	if same = slices.Compact(same); len(same) == 1 {
-		return same[0]
+	if unnamed = slices.Compact(unnamed); len(unnamed) == 1 {
+		return unnamed[0]
 	}
-	return strings.Join(each, " · ")
+	return strings.Join(perEtcd, " · ")
 }
 
-func short(commit string) string { return commit[:min(len(commit), 10)] }
+func shortHash(commit string) string { return commit[:min(len(commit), 10)] }
 
-// crumb is one part of the way to a page, which begins at the clusters; the page itself has no address.
-type crumb struct {
+// breadcrumb is one item of a page's navigation path. At is its link, relative to the UI's root, and is empty for the current
+// page.
+type breadcrumb struct {
 	Name, At string
 }
 
-// page is all that a template may show.
+// page is the data of a template.
 type page struct {
 	links
 	Title string
-	// State is how things are, for who sees no more than the title.
+	// State is shown before the title in the browser's tab.
 	State string
-	Path  []crumb
-	Who   person
+	Path  []breadcrumb
+	Who   user
 	// CanPause is false for a plan-only service.
 	CanPause bool
-	// Data is what the API tells, too; or one sentence.
+	// Data is the page's content, which the API returns as JSON. For a message page it is a string.
 	Data any
 }
 
-// Live reports that the page may come to show something else.
+// Live reports whether the page should update itself. Message pages do not.
 func (p page) Live() bool {
-	_, said := p.Data.(string)
-	return !said
+	_, isMessage := p.Data.(string)
+	return !isMessage
 }
 
-// links makes addresses of pages below the public address.
+// links builds URLs below the UI's public URL.
 type links struct{ base *url.URL }
 
-func (l links) to(parts ...string) string { return l.base.JoinPath(parts...).String() }
+func (l links) absoluteURL(parts ...string) string { return l.base.JoinPath(parts...).String() }
 
-// Link is the same for links inside pages, which work whatever the host was called.
+// Link returns a URL without scheme and host, so that links in pages work under any host name.
 func (l links) Link(parts ...string) string {
 	u := *l.base.JoinPath(parts...)
 	u.Scheme = ""
@@ -109,18 +111,20 @@ func (l links) Link(parts ...string) string {
 	return u.String()
 }
 
-func (b *Board) index() page {
-	all, heads, others := b.clusters()
-	return page{Title: "Clusters", State: urgent(all), Data: struct {
+// indexPage returns the page that lists all clusters.
+func (b *Board) indexPage() page {
+	all, heads, others := b.listClusters()
+	return page{Title: "Clusters", State: summarizeMostUrgent(all), Data: struct {
 		Clusters []Cluster `json:"clusters"`
 		Heads    []Head    `json:"heads,omitempty"`
-		// Others are no longer followed, and have a history.
+		// Others are clusters that are no longer managed but still have a history.
 		Others []string `json:"others,omitempty"`
 	}{append([]Cluster{}, all...), heads, others}}
 }
 
-// urgent counts the clusters that need a person most urgently, or are at least not synced. They stand first.
-func urgent(all []Cluster) string {
+// summarizeMostUrgent returns a text such as "2 Degraded" for the state of the first clusters in all, which is sorted most
+// urgent first. It returns "" if that state is Synced, or if there are no clusters.
+func summarizeMostUrgent(all []Cluster) string {
 	n := 0
 	for n < len(all) && all[n].Tone() == all[0].Tone() {
 		n++
@@ -131,12 +135,12 @@ func urgent(all []Cluster) string {
 	return fmt.Sprintf("%d %s", n, all[0].Tone())
 }
 
-// latest are how many runs and plans the page of a cluster lists.
-const latest = 5
+// maxRecentItems is the number of runs, and of plans, that a cluster's page lists.
+const maxRecentItems = 5
 
-// ofCluster is the page of a cluster as it is now.
-func (b *Board) ofCluster(cluster string, plans *Plans) (page, bool) {
-	all, heads, _ := b.clusters()
+// clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.
+func (b *Board) clusterPage(cluster string, plans *Plans) (page, bool) {
+	all, heads, _ := b.listClusters()
 	i := slices.IndexFunc(all, func(c Cluster) bool { return c.Name == cluster })
 	if i < 0 {
 		return page{}, false
@@ -145,16 +149,17 @@ func (b *Board) ofCluster(cluster string, plans *Plans) (page, bool) {
 	if h := slices.IndexFunc(heads, func(h Head) bool { return slices.Contains(h.clusters, cluster) }); h >= 0 {
 		warning = heads[h].Warning
 	}
-	return page{Title: cluster, State: all[i].Tone(), Path: []crumb{{Name: cluster}}, Data: struct {
+	return page{Title: cluster, State: all[i].Tone(), Path: []breadcrumb{{Name: cluster}}, Data: struct {
 		Cluster
 		Runs    []Run         `json:"runs,omitempty"`
 		Plans   []render.Page `json:"plans,omitempty"`
 		Warning *Warning      `json:"warning,omitempty"`
-	}{all[i], b.shelf.runs(cluster, latest), plans.about(cluster), warning}}, true
+	}{all[i], b.store.finishedRuns(cluster, maxRecentItems), plans.listByCluster(cluster), warning}}, true
 }
 
-// runs is what was done to a cluster, or because of one commit of it.
-func (b *Board) runs(cluster, commit string) (page, bool) {
+// historyPage returns the page with a cluster's reconciles, limited to one commit unless commit is empty. It returns false if
+// there is nothing to show.
+func (b *Board) historyPage(cluster, commit string) (page, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var data struct {
@@ -165,32 +170,36 @@ func (b *Board) runs(cluster, commit string) (page, bool) {
 	}
 	data.Cluster = cluster
 	data.Commit = commit
-	p := page{Title: "History of " + cluster, Path: []crumb{{cluster, "clusters/" + cluster}, {Name: "History"}}}
+	p := page{Title: "History of " + cluster, Path: []breadcrumb{{cluster, "clusters/" + cluster}, {Name: "History"}}}
 	if commit != "" {
-		p.Title, p.Path = cluster+" at "+short(commit), []crumb{p.Path[0], {"History", "runs/" + cluster}, {Name: short(commit)}}
+		p.Title = cluster + " at " + shortHash(commit)
+		p.Path = []breadcrumb{p.Path[0], {"History", "runs/" + cluster}, {Name: shortHash(commit)}}
 	}
-	ours := func(of string) bool { return commit == "" || commit == of }
-	now := b.cluster(cluster)
-	if _, known := b.found[cluster]; known && ours(now.Commit.Hash) || now.Running != nil && ours(now.Running.Record.Commit) {
-		data.Now = &now
+	matchesCommit := func(hash string) bool { return commit == "" || commit == hash }
+	current := b.clusterLocked(cluster)
+	_, hasStatus := b.statuses[cluster]
+	statusMatches := hasStatus && matchesCommit(current.Commit.Hash)
+	runningMatches := current.Running != nil && matchesCommit(current.Running.Record.Commit)
+	if statusMatches || runningMatches {
+		data.Now = &current
 	}
-	data.Runs = append([]Run{}, slices.DeleteFunc(b.shelf.runs(cluster, perCluster), func(r Run) bool { return !ours(r.Record.Commit) })...)
+	data.Runs = append([]Run{}, slices.DeleteFunc(b.store.finishedRuns(cluster, maxRunsPerCluster), func(r Run) bool { return !matchesCommit(r.Record.Commit) })...)
 	p.Data = data
 	return p, data.Now != nil || len(data.Runs) > 0
 }
 
-// ofRun is the page of one reconcile that ended, or that goes on.
-func (b *Board) ofRun(cluster, commit, id string) (page, bool) {
+// runPage returns the page of one finished or running reconcile, or false if it is not stored.
+func (b *Board) runPage(cluster, commit, id string) (page, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	runs := append(b.shelf.runs(cluster, perCluster), b.running[cluster])
+	runs := append(b.store.finishedRuns(cluster, maxRunsPerCluster), b.running[cluster])
 	i := slices.IndexFunc(runs, func(r Run) bool { return r.Record.ID == id && r.Record.Commit == commit })
 	if i < 0 {
 		return page{}, false
 	}
 	began := runs[i].Record.Began.UTC().Format("2006-01-02 15:04:05")
 	return page{
-		Title: "Reconcile of " + cluster + " at " + short(commit) + ", " + began, Data: runs[i],
-		Path: []crumb{{cluster, "clusters/" + cluster}, {"History", "runs/" + cluster}, {short(commit), "runs/" + cluster + "/" + commit}, {Name: began}},
+		Title: "Reconcile of " + cluster + " at " + shortHash(commit) + ", " + began, Data: runs[i],
+		Path: []breadcrumb{{cluster, "clusters/" + cluster}, {"History", "runs/" + cluster}, {shortHash(commit), "runs/" + cluster + "/" + commit}, {Name: began}},
 	}, true
 }

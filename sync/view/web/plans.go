@@ -18,44 +18,44 @@ import (
 )
 
 const (
-	// maxPlans are kept, of the commits that were planned last.
+	// maxPlans limits the number of stored plans. The oldest are deleted.
 	maxPlans = 500
-	// maxPlanText bounds the text of one, in bytes.
+	// maxPlanText limits the text of one plan, in bytes.
 	maxPlanText = 1 << 20
 )
 
-// Plans keeps the newest plan of each proposed commit and cluster, one file each: commit/cluster.json. It may be
-// used from many goroutines at once.
+// Plans stores the newest plan for each pull request commit and cluster, in COMMIT/CLUSTER.json. It is safe for concurrent use.
 type Plans struct {
 	dir string
 	log *slog.Logger
 	mu  sync.Mutex
 }
 
-// NewPlans keeps them in the folder, of which nothing is read before a page is asked for.
+// NewPlans returns a store that keeps plans in dir. It does no I/O.
 func NewPlans(dir string, log *slog.Logger) *Plans { return &Plans{dir: dir, log: log} }
 
-var commitName = regexp.MustCompile(`^[0-9a-f]{40}$`)
+var commitHashPattern = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
-func (s *Plans) file(head, cluster string) (string, error) {
-	if !commitName.MatchString(head) || !clusterName.MatchString(cluster) {
+func (s *Plans) filePath(head, cluster string) (string, error) {
+	if !commitHashPattern.MatchString(head) || !clusterNamePattern.MatchString(cluster) {
 		return "", fmt.Errorf("plan of %q at %q: not the name of a cluster and a commit", cluster, head)
 	}
 	return filepath.Join(s.dir, head, cluster+".json"), nil
 }
 
-// Keep makes it the plan that is shown. One that cannot be kept is logged and stops nothing: it is on the pull
-// request, too.
+// Keep stores a plan, replacing any earlier one for the same commit and cluster. A failure is only logged, because the plan is
+// also posted on the pull request.
 func (s *Plans) Keep(p render.Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.keep(p); err != nil {
+	if err := s.writeAndPrune(p); err != nil {
 		s.log.Warn("the page of a plan was not kept", "cluster", p.Cluster, "commit", p.Head, "error", err)
 	}
 }
 
-func (s *Plans) keep(p render.Page) error {
-	file, err := s.file(p.Head, p.Cluster)
+// writeAndPrune writes a plan, truncated to maxPlanText at a line break, and then deletes the oldest plans.
+func (s *Plans) writeAndPrune(p render.Page) error {
+	file, err := s.filePath(p.Head, p.Cluster)
 	if err != nil {
 		return err
 	}
@@ -66,85 +66,92 @@ func (s *Plans) keep(p render.Page) error {
 	if err := durable.WriteJSON(file, p); err != nil {
 		return err
 	}
-	return s.thin()
+	return s.pruneOldest()
 }
 
-// thin takes the plans away that were made longest ago.
-func (s *Plans) thin() error {
+// pruneOldest deletes the oldest plans beyond maxPlans.
+func (s *Plans) pruneOldest() error {
 	files, err := filepath.Glob(filepath.Join(s.dir, "*", "*.json"))
 	if err != nil || len(files) <= maxPlans {
 		return err
 	}
 	var errs []error
-	for _, file := range byAge(files)[:len(files)-maxPlans] {
+	for _, file := range sortByAge(files)[:len(files)-maxPlans] {
 		errs = append(errs, os.Remove(file))
-		_ = os.Remove(filepath.Dir(file)) // which others may still be in
+		_ = os.Remove(filepath.Dir(file)) // fails while the directory has other plans
 	}
 	return errors.Join(errs...)
 }
 
-// byAge sorts files, the oldest first.
-func byAge(files []string) []string {
-	made := map[string]time.Time{}
+// sortByAge sorts files in place by modification time, oldest first, and returns them.
+func sortByAge(files []string) []string {
+	modified := map[string]time.Time{}
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil {
-			made[file] = info.ModTime()
+			modified[file] = info.ModTime()
 		}
 	}
-	slices.SortFunc(files, func(a, b string) int { return cmp.Or(made[a].Compare(made[b]), cmp.Compare(a, b)) })
+	slices.SortFunc(files, func(a, b string) int { return cmp.Or(modified[a].Compare(modified[b]), cmp.Compare(a, b)) })
 	return files
 }
 
-func (s *Plans) read(head, cluster string) (p render.Page, found bool) {
-	file, err := s.file(head, cluster)
-	found = err == nil && durable.ReadJSON(file, &p) == nil && p.Head == head && p.Cluster == cluster
-	return p, found
+func (s *Plans) readPlan(head, cluster string) (p render.Page, found bool) {
+	file, err := s.filePath(head, cluster)
+	if err != nil || durable.ReadJSON(file, &p) != nil {
+		return p, false
+	}
+	return p, p.Head == head && p.Cluster == cluster
 }
 
-// of are the plans of a commit, by cluster.
-func (s *Plans) of(head string) []render.Page {
-	if !commitName.MatchString(head) {
+// listByCommit returns the plans of a commit, sorted by cluster.
+func (s *Plans) listByCommit(head string) []render.Page {
+	if !commitHashPattern.MatchString(head) {
 		return nil
 	}
-	files, _ := filepath.Glob(filepath.Join(s.dir, head, "*.json")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(s.dir, head, "*.json")) // Glob fails only for a malformed pattern
 	var all []render.Page
 	for _, file := range files {
-		if p, ok := s.read(head, strings.TrimSuffix(filepath.Base(file), ".json")); ok {
+		if p, ok := s.readPlan(head, strings.TrimSuffix(filepath.Base(file), ".json")); ok {
 			all = append(all, p)
 		}
 	}
 	return all
 }
 
-// about are the newest plans of a cluster, one of each pull request.
-func (s *Plans) about(cluster string) []render.Page {
-	if s == nil || !clusterName.MatchString(cluster) {
+// listByCluster returns the cluster's newest plan from each of the last maxRecentItems pull requests, without the plan text. s
+// may be nil.
+func (s *Plans) listByCluster(cluster string) []render.Page {
+	if s == nil || !clusterNamePattern.MatchString(cluster) {
 		return nil
 	}
-	files, _ := filepath.Glob(filepath.Join(s.dir, "*", cluster+".json")) // the pattern is a good one
+	files, _ := filepath.Glob(filepath.Join(s.dir, "*", cluster+".json")) // Glob fails only for a malformed pattern
 	var all []render.Page
-	for _, file := range slices.Backward(byAge(files)) {
-		if p, found := s.read(filepath.Base(filepath.Dir(file)), cluster); found && !slices.ContainsFunc(all, func(newer render.Page) bool { return newer.Pull == p.Pull }) {
-			p.Plan = "" // which is long
+	for _, file := range slices.Backward(sortByAge(files)) {
+		head := filepath.Base(filepath.Dir(file))
+		p, found := s.readPlan(head, cluster)
+		isSamePullRequest := func(newer render.Page) bool { return newer.Pull == p.Pull }
+		if found && !slices.ContainsFunc(all, isSamePullRequest) {
+			p.Plan = "" // the text is long, and the list does not show it
 			all = append(all, p)
 		}
-		if len(all) == latest {
+		if len(all) == maxRecentItems {
 			break
 		}
 	}
 	return all
 }
 
-func (s *Plans) page(head, cluster string) (page, bool) {
-	p, found := s.read(head, cluster)
+func (s *Plans) planPage(head, cluster string) (page, bool) {
+	p, found := s.readPlan(head, cluster)
 	return page{
-		Title: "Plan of " + cluster + " at " + short(head), Data: p,
-		Path: []crumb{{"Plans of " + short(head), "plans/" + head}, {Name: cluster}},
+		Title: "Plan of " + cluster + " at " + shortHash(head), Data: p,
+		Path: []breadcrumb{{"Plans of " + shortHash(head), "plans/" + head}, {Name: cluster}},
 	}, found
 }
 
-func (s *Plans) index(head string) (page, bool) {
-	title := "Plans of " + short(head)
-	plans := s.of(head)
-	return page{Title: title, Path: []crumb{{Name: title}}, Data: plans}, len(plans) > 0
+// commitPage returns the page that lists the plans of a commit, or false if there are none.
+func (s *Plans) commitPage(head string) (page, bool) {
+	title := "Plans of " + shortHash(head)
+	plans := s.listByCommit(head)
+	return page{Title: title, Path: []breadcrumb{{Name: title}}, Data: plans}, len(plans) > 0
 }

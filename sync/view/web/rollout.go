@@ -5,19 +5,19 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// A Warning is a condition of a repository that stops no reconcile.
+// A Warning is a problem of a repository that does not block reconciles.
 type Warning struct {
 	Code    condition.Code `json:"code"`
 	Message string         `json:"message"`
 	Remedy  string         `json:"remedy"`
 }
 
-// SetRollouts shows the rollouts of a cluster, newest first. The board keeps the slice.
+// SetRollouts sets the rollouts to show for a cluster, newest first. The caller must not modify the slice afterwards.
 func (b *Board) SetRollouts(cluster string, records []rollouts.Record) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.rollouts[cluster] = records
-	b.change()
+	b.notifyChangeLocked()
 }
 
 // SetAuditFailure shows why the audit log of a repository cannot be pushed; the zero condition clears it. The repository's
@@ -25,22 +25,28 @@ func (b *Board) SetRollouts(cluster string, records []rollouts.Record) {
 func (b *Board) SetAuditFailure(repository string, why condition.Condition) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	before, failed := b.auditFailures[repository]
-	switch now := (Warning{why.Code, why.Cause(), why.Remedy()}); {
-	case why.Code == "" && failed:
+	previous, wasFailing := b.auditFailures[repository]
+	switch warning := (Warning{why.Code, why.Cause(), why.Remedy()}); {
+	case why.Code == "" && wasFailing:
 		delete(b.auditFailures, repository)
-	case why.Code != "" && now != before:
-		b.auditFailures[repository] = now
+	case why.Code != "" && warning != previous:
+		b.auditFailures[repository] = warning
 	default:
 		return
 	}
-	b.change()
+	b.notifyChangeLocked()
 }
 
-// ActiveRollout is nil unless the latest rollout has no result yet, or has halted.
+// ActiveRollout returns the latest rollout if it has no result yet, or if it has halted and the commit is not applied. Otherwise
+// it returns nil.
 func (c Cluster) ActiveRollout() *rollouts.Record {
-	if len(c.Rollouts) > 0 && (c.Rollouts[0].Open() || c.Rollouts[0].State == rollouts.Halted && !c.Applied) {
-		return &c.Rollouts[0]
+	if len(c.Rollouts) == 0 {
+		return nil
+	}
+	latest := &c.Rollouts[0]
+	stillHalted := latest.State == rollouts.Halted && !c.Applied
+	if latest.Open() || stillHalted {
+		return latest
 	}
 	return nil
 }

@@ -10,18 +10,18 @@ import (
 
 // A Run is one reconcile as its page shows it.
 type Run struct {
-	// Record is what the audit trail keeps of it; without a Result while it goes on.
+	// Record is the reconcile's audit record. Its Result is empty while the reconcile is running.
 	Record audit.Record `json:"record"`
-	// Plan counts its changes by effect, such as "12 create, 3 roll", and Risk is its class.
+	// Plan counts the planned changes by effect, such as "12 create, 3 roll". Risk is the plan's risk class.
 	Plan string `json:"plan,omitempty"`
 	Risk string `json:"risk,omitempty"`
-	// Subject is the first line of its commit's message.
+	// Subject is the first line of the commit's message.
 	Subject string `json:"subject,omitempty"`
-	// Why are the reasons for where steps stand, by reference.
+	// Why explains each step's position in the plan's order, by resource reference.
 	Why map[string]string `json:"why,omitempty"`
 }
 
-// Done counts the steps that are.
+// Done returns the number of finished steps.
 func (r Run) Done() int {
 	n := 0
 	for _, s := range r.Record.Steps {
@@ -32,37 +32,41 @@ func (r Run) Done() int {
 	return n
 }
 
-// Led is what it came to in a sentence: why it ended so, or what the first step waits for that does.
+// Led returns one sentence on the outcome: the record's reason or, if it has none, what the first waiting step waits for.
 func (r Run) Led() string {
+	if r.Record.Reason != "" {
+		return r.Record.Reason
+	}
 	for _, s := range r.Record.Steps {
-		if r.Record.Reason == "" && s.State == "waiting" {
+		if s.State == "waiting" {
 			return s.Reason
 		}
 	}
-	return r.Record.Reason
+	return ""
 }
 
-// Running reports that it goes on.
+// Running reports whether the reconcile is still in progress.
 func (r Run) Running() bool { return r.Record.Result == "" }
 
-// take writes the outcome of a step into the run.
-func (r *Run) take(step audit.Step) {
+// updateStep replaces the run's step for the same resource.
+func (r *Run) updateStep(step audit.Step) {
 	if i := slices.IndexFunc(r.Record.Steps, func(s audit.Step) bool { return s.Ref == step.Ref }); i >= 0 {
 		r.Record.Steps[i] = step
 	}
 }
 
-// repeats reports that nothing would be learned from the page: a refusal or failure that says what the one
-// before it said, and changed as little.
-func (r Run) repeats(before Run) bool {
-	same := func(a, b audit.Step) bool { return a.Ref == b.Ref && a.Code == b.Code }
-	done := func(s audit.Step) bool { return s.State == "done" }
-	return r.Record.Result != audit.Changed && r.Record.Commit == before.Record.Commit && r.Record.Result == before.Record.Result &&
-		r.Record.Code == before.Record.Code && slices.EqualFunc(r.Record.Steps, before.Record.Steps, same) && !slices.ContainsFunc(r.Record.Steps, done)
+// isRepeatOf reports whether r changed nothing, and has the same commit, result, condition codes and steps as the previous run.
+func (r Run) isRepeatOf(previous Run) bool {
+	if r.Record.Result == audit.Changed || r.Done() > 0 {
+		return false
+	}
+	sameOutcome := r.Record.Result == previous.Record.Result && r.Record.Code == previous.Record.Code
+	sameStep := func(a, b audit.Step) bool { return a.Ref == b.Ref && a.Code == b.Code }
+	return r.Record.Commit == previous.Record.Commit && sameOutcome && slices.EqualFunc(r.Record.Steps, previous.Record.Steps, sameStep)
 }
 
-// planOf is what is told of a plan: counts, the class of its risk, and why steps stand where they stand.
-func planOf(p render.Plan) Run {
+// newRunFromPlan returns a run with the plan's summary, its risk class, and the reason for each step's position.
+func newRunFromPlan(p render.Plan) Run {
 	run := Run{Plan: p.Summary(), Why: map[string]string{}}
 	if p.Risk != diff.RiskNothing {
 		run.Risk = p.Risk.String()

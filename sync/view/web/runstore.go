@@ -14,81 +14,80 @@ import (
 )
 
 const (
-	// perCluster is how many runs of a cluster are kept, and inAll of all of them, so that clusters that
-	// come and go do not fill the disk.
-	perCluster = 50
-	inAll      = 2000
+	// maxRunsPerCluster limits the stored runs of one cluster. maxRunsTotal limits those of all clusters, so that short-lived
+	// clusters do not fill the disk.
+	maxRunsPerCluster = 50
+	maxRunsTotal      = 2000
 )
 
-// shelf is a folder with one file for each run: cluster/began-id.json.
-type shelf struct{ dir string }
+// runStore is a directory with one file for each run: CLUSTER/STARTTIME-ID.json.
+type runStore struct{ dir string }
 
-// names of clusters are DNS names, so none leads out of the folder.
+// Cluster names and run IDs are part of file paths. These patterns prevent path traversal.
 var (
-	clusterName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
-	runID       = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`)
+	clusterNamePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{0,252}$`)
+	runIDPattern       = regexp.MustCompile(`^[A-Za-z0-9]{1,64}$`)
 )
 
-func (s shelf) file(r Run) (string, error) {
-	if !clusterName.MatchString(r.Record.Cluster) || !runID.MatchString(r.Record.ID) {
+func (s runStore) filePath(r Run) (string, error) {
+	if !clusterNamePattern.MatchString(r.Record.Cluster) || !runIDPattern.MatchString(r.Record.ID) {
 		return "", fmt.Errorf("page of %q: not the name of a cluster and a run", r.Record.Cluster)
 	}
 	return filepath.Join(s.dir, r.Record.Cluster, fmt.Sprintf("%015d-%s.json", r.Record.Began.UnixMilli(), r.Record.ID)), nil
 }
 
-func (s shelf) write(r Run) error {
-	file, err := s.file(r)
+func (s runStore) write(r Run) error {
+	file, err := s.filePath(r)
 	if err != nil {
 		return err
 	}
 	return durable.WriteJSON(file, r)
 }
 
-// keep writes a run that ended, and takes the oldest away that have no place any more.
-func (s shelf) keep(r Run) error {
+// writeAndPrune writes a finished run, and deletes the cluster's oldest runs beyond maxRunsPerCluster.
+func (s runStore) writeAndPrune(r Run) error {
 	if err := s.write(r); err != nil {
 		return err
 	}
-	files := s.files(r.Record.Cluster)
+	files := s.listFiles(r.Record.Cluster)
 	var errs []error
-	for _, file := range files[:max(0, len(files)-perCluster)] {
+	for _, file := range files[:max(0, len(files)-maxRunsPerCluster)] {
 		errs = append(errs, os.Remove(file))
 	}
 	return errors.Join(errs...)
 }
 
-func (s shelf) remove(r Run) error {
-	file, err := s.file(r)
+func (s runStore) remove(r Run) error {
+	file, err := s.filePath(r)
 	if err != nil {
 		return err
 	}
 	return durable.Remove(file)
 }
 
-// files are those of a cluster, or of a pattern of clusters, the oldest first whichever they are of: names begin with
-// the time.
-func (s shelf) files(cluster string) []string {
-	files, _ := filepath.Glob(filepath.Join(s.dir, cluster, "*")) // the pattern is a good one
+// listFiles returns the run files of a cluster, or of all clusters for "*", oldest first. File names begin with the start time.
+func (s runStore) listFiles(cluster string) []string {
+	files, _ := filepath.Glob(filepath.Join(s.dir, cluster, "*")) // Glob fails only for a malformed pattern
 	slices.SortFunc(files, func(a, b string) int { return cmp.Compare(filepath.Base(a), filepath.Base(b)) })
 	return files
 }
 
-func (s shelf) clusters() []string {
-	folders, _ := filepath.Glob(filepath.Join(s.dir, "*")) // the pattern is a good one
+func (s runStore) listClusters() []string {
+	folders, _ := filepath.Glob(filepath.Join(s.dir, "*")) // Glob fails only for a malformed pattern
 	for i, folder := range folders {
 		folders[i] = filepath.Base(folder)
 	}
 	return folders
 }
 
-// runs are those of a cluster that ended, the newest first, and at most so many.
-func (s shelf) runs(cluster string, most int) []Run {
-	if !clusterName.MatchString(cluster) {
+// finishedRuns returns up to limit finished runs of a cluster, newest first.
+func (s runStore) finishedRuns(cluster string, limit int) []Run {
+	if !clusterNamePattern.MatchString(cluster) {
 		return nil
 	}
 	var runs []Run
-	for _, file := range slices.Backward(s.files(cluster)) {
-		if len(runs) == most {
+	for _, file := range slices.Backward(s.listFiles(cluster)) {
+		if len(runs) == limit {
 			break
 		}
 		var run Run
@@ -99,19 +98,22 @@ func (s shelf) runs(cluster string, most int) []Run {
 	return runs
 }
 
-// open tidies the shelf. A file that is no run is taken away: pages are for reading, and the audit trail has all of it.
-func (s shelf) open() error {
+// open creates the directory, and marks unfinished runs as interrupted. It deletes invalid files, and the oldest runs beyond
+// maxRunsTotal. That loses nothing, because the audit log has the same data.
+func (s runStore) open() error {
 	if err := durable.MakeCacheDir(filepath.Dir(s.dir), s.dir); err != nil {
 		return fmt.Errorf("pages: %w", err)
 	}
-	files := s.files("*")
+	files := s.listFiles("*")
 	for i, file := range files {
 		var run Run
 		err := durable.ReadJSON(file, &run)
-		want, errName := s.file(run)
+		expectedPath, pathErr := s.filePath(run)
+		isValid := err == nil && pathErr == nil && expectedPath == file
+		overLimit := i < len(files)-maxRunsTotal
 		switch {
-		case err != nil || errName != nil || want != file || i < len(files)-inAll:
-			err = os.RemoveAll(file) // a half-written file is gone already if its run was just written again
+		case !isValid || overLimit:
+			err = os.RemoveAll(file) // a temporary file no longer exists if this loop has just rewritten its run
 		case run.Running():
 			run.Record.Result = audit.Interrupted
 			run.Record.Ended = run.Record.Began

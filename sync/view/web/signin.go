@@ -19,90 +19,93 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// SignIn says who may see the pages, as an identity provider knows them by OpenID Connect.
+// SignIn configures sign-in with OpenID Connect, and the groups that may use the UI.
 type SignIn struct {
 	Issuer, ClientID string
-	// Secret reads that of the client, which may change.
+	// Secret returns the client secret. It is called for each sign-in, so that the secret can be rotated.
 	Secret func() (string, error)
-	// GroupsClaim is the claim with the groups of a person; empty means "groups".
+	// GroupsClaim names the ID token's claim that lists the user's groups. The default is "groups".
 	GroupsClaim string
-	// Viewers and Operators are groups. "*" is every user whom the provider lets in. Operators are viewers, too.
+	// Viewers and Operators are group names. "*" matches every authenticated user. Operators are also viewers.
 	Viewers, Operators []string
 }
 
-// A person is who asks for a page.
-type person struct {
+// A user is the authenticated sender of a request. Name is empty if sign-in is not configured.
+type user struct {
 	Name     string
 	Operator bool
 }
 
 type session struct {
-	person
-	until time.Time
+	user
+	expires time.Time
 }
 
 const (
-	// signedIn is how long a person stays so, and signingIn how long that may take.
-	signedIn  = 12 * time.Hour
-	signingIn = 10 * time.Minute
+	// sessionLifetime is how long a user stays signed in. signInTimeout is how long a user may take to sign in.
+	sessionLifetime = 12 * time.Hour
+	signInTimeout   = 10 * time.Minute
 
 	sessionCookie = "quorate"
-	// attemptCookie begins the name of a cookie for each attempt: after a restart all open pages make one at once.
-	attemptCookie = "quorate-signin-"
+	// attemptCookiePrefix is followed by the OAuth state. Each sign-in attempt needs its own cookie, because all open tabs start
+	// one at the same time after a restart.
+	attemptCookiePrefix = "quorate-signin-"
 )
 
-// free are the paths that tell nothing of any cluster, or only numbers to clients that the network admits.
-var free = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css", "/assets/live.js", "/assets/icon.svg"}
+// publicPaths need no sign-in. They reveal nothing about a cluster, except for /metrics, which the network must protect.
+var publicPaths = []string{"/healthz", "/readyz", "/metrics", "/assets/style.css", "/assets/live.js", "/assets/icon.svg"}
 
-// personKey is where a request has the person who makes it.
-type personKey struct{}
+// userKey is the context key for the user of a request.
+type userKey struct{}
 
-func whoAsks(r *http.Request) person {
-	p, _ := r.Context().Value(personKey{}).(person)
-	return p
+func requestUser(r *http.Request) user {
+	u, _ := r.Context().Value(userKey{}).(user)
+	return u
 }
 
-func askedBy(r *http.Request, p person) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), personKey{}, p))
+func withUser(r *http.Request, u user) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), userKey{}, u))
 }
 
-// local lets only those in who ask from this host: they may do everything, and no other user is known.
-func local(next http.Handler) http.Handler {
+// requireLoopback is the access control without sign-in. Clients on this host are operators. Other clients get only publicPaths.
+func requireLoopback(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
-		if !slices.Contains(free, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
+		if !slices.Contains(publicPaths, r.URL.Path) && (err != nil || !from.Addr().Unmap().IsLoopback()) {
 			http.Error(w, "Without sign-in, the UI is only served to localhost. Use kubectl port-forward or ssh -L, or set up sign-in: docs/how-to/use-the-web-ui.md.", http.StatusForbidden)
 			return
 		}
-		next.ServeHTTP(w, askedBy(r, person{Operator: true}))
+		next.ServeHTTP(w, withUser(r, user{Operator: true}))
 	})
 }
 
-// A door lets those in who have signed in.
-type door struct {
+// An authenticator signs users in with OpenID Connect, and keeps their sessions in memory.
+type authenticator struct {
 	SignIn
 	links
 
-	asking   sync.Mutex
-	provider *oidc.Provider
+	providerMu sync.Mutex
+	provider   *oidc.Provider
 
 	mu       sync.Mutex
 	sessions map[string]session
 }
 
-func (d *door) guard(next http.Handler) http.Handler {
+// requireSignIn serves /signin and /signout, and hands authenticated requests and publicPaths to next. Otherwise it redirects a
+// browser that is loading a page to the identity provider, and answers other clients with 401.
+func (a *authenticator) requireSignIn(next http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /signin", d.end)
-	mux.HandleFunc("POST /signout", d.signOut)
+	mux.HandleFunc("GET /signin", a.handleCallback)
+	mux.HandleFunc("POST /signout", a.signOut)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		p, err := d.known(r)
+		u, err := a.authenticate(r)
 		switch {
 		case err == nil:
-			next.ServeHTTP(w, askedBy(r, p))
-		case slices.Contains(free, r.URL.Path):
+			next.ServeHTTP(w, withUser(r, u))
+		case slices.Contains(publicPaths, r.URL.Path):
 			next.ServeHTTP(w, r)
 		case r.Method == http.MethodGet && !strings.HasPrefix(r.URL.Path, "/api/") && r.Header.Get("Sec-Fetch-Mode") != "cors":
-			d.begin(w, r)
+			a.startSignIn(w, r)
 		default:
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			http.Error(w, err.Error(), http.StatusUnauthorized)
@@ -111,95 +114,99 @@ func (d *door) guard(next http.Handler) http.Handler {
 	return mux
 }
 
-// known is who asks, by the cookie of a browser or the ID token of a program.
-func (d *door) known(r *http.Request) (person, error) {
-	if token, is := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); is {
-		return d.identify(r.Context(), token, "")
+// authenticate returns the user of a request, from a bearer ID token or else from the session cookie.
+func (a *authenticator) authenticate(r *http.Request) (user, error) {
+	if token, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); isBearer {
+		return a.verifyIDToken(r.Context(), token, "")
 	}
 	cookie, err := r.Cookie(sessionCookie)
 	if err != nil {
-		return person{}, errors.New("sign in first")
+		return user{}, errors.New("sign in first")
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	s, known := d.sessions[cookie.Value]
-	if !known || time.Now().After(s.until) {
-		return person{}, errors.New("sign in again")
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s, known := a.sessions[cookie.Value]
+	if !known || time.Now().After(s.expires) {
+		return user{}, errors.New("sign in again")
 	}
-	return s.person, nil
+	return s.user, nil
 }
 
-// begin sends a browser to the provider, and notes in it where it wanted to go.
-func (d *door) begin(w http.ResponseWriter, r *http.Request) {
-	client, err := d.client(r.Context())
+// startSignIn redirects the browser to the identity provider. It saves the PKCE verifier and the requested path in a cookie.
+func (a *authenticator) startSignIn(w http.ResponseWriter, r *http.Request) {
+	client, err := a.oauthConfig(r.Context())
 	if err != nil {
-		w.Header().Set("Refresh", "30") // a page that is kept open retries by itself
-		d.say(w, http.StatusBadGateway, "You cannot sign in now", err.Error())
+		w.Header().Set("Refresh", "30") // an open tab retries automatically
+		a.writeMessagePage(w, http.StatusBadGateway, "You cannot sign in now", err.Error())
 		return
 	}
 	state := rand.Text()
 	verifier := oauth2.GenerateVerifier()
-	d.set(w, attemptCookie+state, verifier+"."+url.QueryEscape(r.URL.Path), signingIn)
+	a.setCookie(w, attemptCookiePrefix+state, verifier+"."+url.QueryEscape(r.URL.Path), signInTimeout)
 	http.Redirect(w, r, client.AuthCodeURL(state, oidc.Nonce(state), oauth2.S256ChallengeOption(verifier)), http.StatusFound)
 }
 
-// end takes up a browser that returns from the provider.
-func (d *door) end(w http.ResponseWriter, r *http.Request) {
-	p, back, err := d.finishSignIn(r)
+// handleCallback handles the redirect from the identity provider. It creates a session, and redirects to the page that the user
+// first requested.
+func (a *authenticator) handleCallback(w http.ResponseWriter, r *http.Request) {
+	u, returnPath, err := a.finishSignIn(r)
 	if err != nil {
-		d.say(w, http.StatusForbidden, "You are not signed in", err.Error())
+		a.writeMessagePage(w, http.StatusForbidden, "You are not signed in", err.Error())
 		return
 	}
 	id := rand.Text()
 	now := time.Now()
-	d.mu.Lock()
-	maps.DeleteFunc(d.sessions, func(_ string, s session) bool { return now.After(s.until) })
-	d.sessions[id] = session{p, now.Add(signedIn)}
-	d.mu.Unlock()
-	d.set(w, sessionCookie, id, signedIn)
-	d.set(w, attemptCookie+r.FormValue("state"), "", -time.Second)
-	http.Redirect(w, r, d.Link(back), http.StatusFound)
+	a.mu.Lock()
+	maps.DeleteFunc(a.sessions, func(_ string, s session) bool { return now.After(s.expires) })
+	a.sessions[id] = session{u, now.Add(sessionLifetime)}
+	a.mu.Unlock()
+	a.setCookie(w, sessionCookie, id, sessionLifetime)
+	a.setCookie(w, attemptCookiePrefix+r.FormValue("state"), "", -time.Second)
+	http.Redirect(w, r, a.Link(returnPath), http.StatusFound)
 }
 
-func (d *door) finishSignIn(r *http.Request) (p person, back string, err error) {
+// finishSignIn exchanges the authorization code for an ID token. It returns the token's user and the path that startSignIn
+// saved.
+func (a *authenticator) finishSignIn(r *http.Request) (u user, returnPath string, err error) {
 	state := r.FormValue("state")
-	cookie, err := r.Cookie(attemptCookie + state)
+	cookie, err := r.Cookie(attemptCookiePrefix + state)
 	if err != nil || state == "" {
-		return p, "", errors.New("the sign-in was started in another browser, or has expired")
+		return u, "", errors.New("the sign-in was started in another browser, or has expired")
 	}
 	verifier, path, _ := strings.Cut(cookie.Value, ".")
 	if refused := r.FormValue("error"); refused != "" {
-		return p, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
+		return u, "", fmt.Errorf("the identity provider says %s", cmp.Or(r.FormValue("error_description"), refused))
 	}
-	client, err := d.client(r.Context())
+	client, err := a.oauthConfig(r.Context())
 	if err != nil {
-		return p, "", err
+		return u, "", err
 	}
-	token, err := client.Exchange(patient(r.Context()), r.FormValue("code"), oauth2.VerifierOption(verifier))
+	token, err := client.Exchange(withProviderClient(r.Context()), r.FormValue("code"), oauth2.VerifierOption(verifier))
 	if err != nil {
-		return p, "", fmt.Errorf("the identity provider does not confirm it: %w", err)
+		return u, "", fmt.Errorf("the identity provider does not confirm it: %w", err)
 	}
-	raw, _ := token.Extra("id_token").(string)
-	if p, err = d.identify(r.Context(), raw, state); err != nil {
-		return p, "", err
+	idToken, _ := token.Extra("id_token").(string)
+	if u, err = a.verifyIDToken(r.Context(), idToken, state); err != nil {
+		return u, "", err
 	}
-	back, err = url.QueryUnescape(path)
-	return p, back, err
+	returnPath, err = url.QueryUnescape(path)
+	return u, returnPath, err
 }
 
-// identify is the person of an ID token, if that person may see the pages.
-func (d *door) identify(ctx context.Context, raw, nonce string) (person, error) {
-	provider, err := d.find(ctx)
+// verifyIDToken returns the user of a valid ID token, or an error if that user is neither a viewer nor an operator. An empty
+// nonce is not checked.
+func (a *authenticator) verifyIDToken(ctx context.Context, raw, nonce string) (user, error) {
+	provider, err := a.discoverProvider(ctx)
 	if err != nil {
-		return person{}, err
+		return user{}, err
 	}
-	token, err := provider.Verifier(&oidc.Config{ClientID: d.ClientID}).Verify(ctx, raw)
+	token, err := provider.Verifier(&oidc.Config{ClientID: a.ClientID}).Verify(ctx, raw)
 	if err != nil {
-		return person{}, err
+		return user{}, err
 	}
 	claims := map[string]any{}
 	if err := token.Claims(&claims); err != nil || nonce != "" && token.Nonce != nonce {
-		return person{}, errors.Join(errors.New("the identity provider's token is of another sign-in"), err)
+		return user{}, errors.Join(errors.New("the identity provider's token is of another sign-in"), err)
 	}
 	name := token.Subject
 	for _, claim := range []string{"name", "preferred_username", "email"} {
@@ -207,32 +214,34 @@ func (d *door) identify(ctx context.Context, raw, nonce string) (person, error) 
 			name = text
 		}
 	}
-	groups, _ := claims[cmp.Or(d.GroupsClaim, "groups")].([]any)
-	in := func(allowed []string) bool {
+	groups, _ := claims[cmp.Or(a.GroupsClaim, "groups")].([]any)
+	isMemberOfAny := func(allowed []string) bool {
 		return slices.ContainsFunc(allowed, func(group string) bool { return group == "*" || slices.Contains(groups, any(group)) })
 	}
-	if operator := in(d.Operators); operator || in(d.Viewers) {
-		return person{name, operator}, nil
+	if operator := isMemberOfAny(a.Operators); operator || isMemberOfAny(a.Viewers) {
+		return user{name, operator}, nil
 	}
-	return person{}, fmt.Errorf("%s is in none of the groups that may see these pages", name)
+	return user{}, fmt.Errorf("%s is in none of the groups that may see these pages", name)
 }
 
-// find asks the provider where everything is; it need not answer before the first person comes.
-func (d *door) find(ctx context.Context) (*oidc.Provider, error) {
-	d.asking.Lock()
-	defer d.asking.Unlock()
-	if d.provider == nil {
-		provider, err := oidc.NewProvider(patient(context.WithoutCancel(ctx)), d.Issuer)
+// discoverProvider runs OIDC discovery on first use and caches the result, so that the service can start while the provider is
+// down.
+func (a *authenticator) discoverProvider(ctx context.Context) (*oidc.Provider, error) {
+	a.providerMu.Lock()
+	defer a.providerMu.Unlock()
+	if a.provider == nil {
+		provider, err := oidc.NewProvider(withProviderClient(context.WithoutCancel(ctx)), a.Issuer)
 		if err != nil {
 			return nil, fmt.Errorf("the identity provider does not answer: %w", err)
 		}
-		d.provider = provider
+		a.provider = provider
 	}
-	return d.provider, nil
+	return a.provider, nil
 }
 
-// patient bounds the requests to the provider. A POST has the client secret, so it follows no redirect.
-func patient(ctx context.Context) context.Context {
+// withProviderClient returns a context with the HTTP client for requests to the identity provider. The client has a timeout. It
+// does not follow the redirect of a POST, which carries the client secret.
+func withProviderClient(ctx context.Context) context.Context {
 	return oidc.ClientContext(ctx, &http.Client{Timeout: 10 * time.Second, CheckRedirect: func(_ *http.Request, via []*http.Request) error {
 		if via[0].Method == http.MethodPost {
 			return http.ErrUseLastResponse
@@ -241,36 +250,38 @@ func patient(ctx context.Context) context.Context {
 	}})
 }
 
-func (d *door) client(ctx context.Context) (oauth2.Config, error) {
-	provider, err := d.find(ctx)
+// oauthConfig returns the OAuth 2.0 client configuration, with the current client secret.
+func (a *authenticator) oauthConfig(ctx context.Context) (oauth2.Config, error) {
+	provider, err := a.discoverProvider(ctx)
 	if err != nil {
 		return oauth2.Config{}, err
 	}
-	secret, err := d.Secret()
+	secret, err := a.Secret()
 	scopes := []string{oidc.ScopeOpenID, "profile", "email"}
-	var known struct {
+	var metadata struct {
 		Scopes []string `json:"scopes_supported"`
 	}
-	if provider.Claims(&known) == nil && slices.Contains(known.Scopes, "groups") { // others refuse it, and have groups without
+	// Providers that do not list the groups scope reject it, and send the groups without it.
+	if provider.Claims(&metadata) == nil && slices.Contains(metadata.Scopes, "groups") {
 		scopes = append(scopes, "groups")
 	}
-	return oauth2.Config{ClientID: d.ClientID, ClientSecret: secret, Endpoint: provider.Endpoint(), RedirectURL: d.to("signin"), Scopes: scopes}, err
+	return oauth2.Config{ClientID: a.ClientID, ClientSecret: secret, Endpoint: provider.Endpoint(), RedirectURL: a.absoluteURL("signin"), Scopes: scopes}, err
 }
 
-func (d *door) signOut(w http.ResponseWriter, r *http.Request) {
+func (a *authenticator) signOut(w http.ResponseWriter, r *http.Request) {
 	if cookie, err := r.Cookie(sessionCookie); err == nil {
-		d.mu.Lock()
-		delete(d.sessions, cookie.Value)
-		d.mu.Unlock()
+		a.mu.Lock()
+		delete(a.sessions, cookie.Value)
+		a.mu.Unlock()
 	}
-	d.set(w, sessionCookie, "", -time.Second)
-	d.say(w, http.StatusOK, "You are signed out", "You are still signed in at your identity provider.")
+	a.setCookie(w, sessionCookie, "", -time.Second)
+	a.writeMessagePage(w, http.StatusOK, "You are signed out", "You are still signed in at your identity provider.")
 }
 
-// set gives a browser a cookie for these pages alone, or takes it away.
-func (d *door) set(w http.ResponseWriter, name, value string, lasts time.Duration) {
+// setCookie sets an HttpOnly cookie for the UI's path. A negative maxAge deletes the cookie.
+func (a *authenticator) setCookie(w http.ResponseWriter, name, value string, maxAge time.Duration) {
 	http.SetCookie(w, &http.Cookie{
-		Name: name, Value: value, Path: d.Link(), MaxAge: int(lasts.Seconds()), HttpOnly: true,
-		Secure: d.base.Scheme == "https", SameSite: http.SameSiteLaxMode,
+		Name: name, Value: value, Path: a.Link(), MaxAge: int(maxAge.Seconds()), HttpOnly: true,
+		Secure: a.base.Scheme == "https", SameSite: http.SameSiteLaxMode,
 	})
 }

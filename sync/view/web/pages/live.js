@@ -1,28 +1,28 @@
-// Keeps an open page as the service knows it: when something has changed, the page is asked for again, and what differs is
-// taken over. Without this script pages are the same, and stand still.
+// Keeps an open page up to date. When the service reports a change, this script fetches the page again and patches the DOM.
+// Without JavaScript the pages have the same content, but do not update.
 "use strict";
 
-const silence = 40000; // ms without a word after which the service counts as away; it speaks every 15 s
-let events, heard = Date.now(), known = true, asking = false, again = false;
+const maxSilence = 40000; // ms without an event before the service counts as unreachable; it sends one every 15 s
+let events, lastContact = Date.now(), hasData = true, isRefreshing = false, refreshAgain = false;
 
-// The browser words relative times: they change while the service sends nothing.
+// Relative times are formatted in the browser, because they change while the service sends nothing.
 const relative = new Intl.RelativeTimeFormat("en", {style: "short"});
 const units = [[86400, "day"], [3600, "hour"], [60, "minute"]];
 
-// times says how long ago or from now they are; the moment itself is the title.
-function times() {
+// updateTimes shows each <time> relative to now. The absolute time becomes its tooltip.
+function updateTimes() {
   for (const time of document.querySelectorAll("time")) {
-    const from = (Date.now() - Date.parse(time.dateTime)) / 1000;
+    const secondsAgo = (Date.now() - Date.parse(time.dateTime)) / 1000;
     time.title ||= time.textContent;
-    const [size, unit] = units.find(([size]) => Math.abs(from) >= 2 * size) || [1, "second"];
-    const text = Math.abs(from) < 5 ? "just now" : relative.format(Math.round(-from / size), unit);
+    const [size, unit] = units.find(([size]) => Math.abs(secondsAgo) >= 2 * size) || [1, "second"];
+    const text = Math.abs(secondsAgo) < 5 ? "just now" : relative.format(Math.round(-secondsAgo / size), unit);
     if (time.textContent !== text) time.textContent = text;
   }
 }
 
-// become makes something what the service says it is now, and touches nothing that is so already: what the user has
-// selected, opened or scrolled stays.
-function become(old, fresh) {
+// patchNode makes the node old equal to fresh. It changes only what differs, so that the user's selection, open details and
+// scroll position are preserved.
+function patchNode(old, fresh) {
   if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);
   if (old.nodeType === Node.TEXT_NODE) {
     if (old.data !== fresh.data) old.data = fresh.data;
@@ -30,84 +30,84 @@ function become(old, fresh) {
   }
   for (const {name} of [...old.attributes]) if (name !== "open" && !fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const {name, value} of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
-  const were = [...old.childNodes], are = [...fresh.childNodes];
-  were.forEach((child, i) => are[i] ? become(child, are[i]) : child.remove());
-  old.append(...are.slice(were.length));
+  const oldChildren = [...old.childNodes], newChildren = [...fresh.childNodes];
+  oldChildren.forEach((child, i) => newChildren[i] ? patchNode(child, newChildren[i]) : child.remove());
+  old.append(...newChildren.slice(oldChildren.length));
 }
 
-// show takes over a page, section by section, since they come and go.
-function show(page) {
+// patchPage updates the document from a fetched page. It matches sections by ID, because they can appear and disappear.
+function patchPage(page) {
   const focus = document.activeElement, href = focus.href;
   const main = document.querySelector("main"), sections = [...page.querySelectorAll("main > section")];
   for (const old of [...main.children]) if (!sections.some(s => s.id === old.id)) old.remove();
-  let place = main.firstElementChild;
+  let current = main.firstElementChild;
   for (const section of sections) {
-    if (place?.id === section.id) {
-      become(place, section);
-      place = place.nextElementSibling;
-    } else main.insertBefore(section, place);
+    if (current?.id === section.id) {
+      patchNode(current, section);
+      current = current.nextElementSibling;
+    } else main.insertBefore(section, current);
   }
   if (focus.href !== href) [...document.links].find(link => link.href === href)?.focus({preventScroll: true});
   document.title = page.title;
-  times();
+  updateTimes();
 }
 
 async function refresh() {
-  if (asking) {
-    again = true;
+  if (isRefreshing) {
+    refreshAgain = true;
     return;
   }
-  asking = true;
+  isRefreshing = true;
   try {
-    const answer = await fetch(location.href);
-    if (answer.status === 401) return location.reload(); // which leads to the sign-in page
-    if (!answer.ok && answer.status !== 404) return; // a proxy answers for it
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
-    // A service that begins again has yet to find out what was known before.
-    known = answer.ok && (!page.querySelector(".unseen") || document.querySelector(".unseen") !== null);
-    heard = Date.now();
-    if (known) show(page);
+    const response = await fetch(location.href);
+    if (response.status === 401) return location.reload(); // the reload redirects to the sign-in page
+    if (!response.ok && response.status !== 404) return; // a proxy has answered because the service is down
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    // A restarted service has no status for the cluster yet. Keep showing the old page until it has one.
+    hasData = response.ok && (!page.querySelector(".unseen") || document.querySelector(".unseen") !== null);
+    lastContact = Date.now();
+    if (hasData) patchPage(page);
   } catch {
-    // the service is away, which is told below
+    // the service is unreachable, which updateBanner reports
   } finally {
-    asking = false;
-    tell();
-    if (again) {
-      again = false;
+    isRefreshing = false;
+    updateBanner();
+    if (refreshAgain) {
+      refreshAgain = false;
       refresh();
     }
   }
 }
 
-function listen() {
+function subscribe() {
   events?.close();
   if (document.hidden) return;
   events = new EventSource(document.body.dataset.events);
   events.onmessage = e => {
-    heard = Date.now();
+    lastContact = Date.now();
     if (e.data === "changed") refresh();
-    else tell();
+    else updateBanner();
   };
   events.onerror = () => {
-    if (events.readyState === EventSource.CLOSED) setTimeout(() => { refresh(); listen(); }, 5000);
+    if (events.readyState === EventSource.CLOSED) setTimeout(() => { refresh(); subscribe(); }, 5000);
   };
 }
 
-// tell warns if the page is out of date.
-function tell() {
+// updateBanner shows whether the page is live or out of date.
+function updateBanner() {
   if (document.hidden) return;
-  const news = document.getElementById("news");
-  const away = Date.now() - heard > silence;
-  const text = away ? `The service has not answered since ${new Date(heard).toLocaleTimeString()}. This page is out of date.`
-    : known ? "Live" : "The service has no data for this page. It may have just restarted.";
-  if (news.textContent !== text) news.textContent = text;
-  document.body.classList.toggle("away", away || !known);
+  const banner = document.getElementById("news");
+  const isUnreachable = Date.now() - lastContact > maxSilence;
+  const text = isUnreachable ? `The service has not answered since ${new Date(lastContact).toLocaleTimeString()}. This page is out of date.`
+    : hasData ? "Live" : "The service has no data for this page. It may have just restarted.";
+  if (banner.textContent !== text) banner.textContent = text;
+  document.body.classList.toggle("away", isUnreachable || !hasData);
 }
 
-times();
-listen();
-setInterval(() => { times(); tell(); }, 5000);
-// A browser has few connections to one host: a page that is not seen leaves its own to others. It asks now and then, so
-// that its title tells how things are.
-document.addEventListener("visibilitychange", listen);
+updateTimes();
+subscribe();
+setInterval(() => { updateTimes(); updateBanner(); }, 5000);
+// Browsers allow few connections per host, so a hidden tab closes its event stream. It polls instead, to keep the state in its
+// title current.
+document.addEventListener("visibilitychange", subscribe);
 setInterval(() => { if (document.hidden) refresh(); }, 30000);

@@ -49,7 +49,7 @@ func TestARateLimitLastsAsLongAsTheHostSays(t *testing.T) {
 			for k, v := range c.header {
 				header.Set(k, v)
 			}
-			until, limited := rateLimit(&http.Response{StatusCode: c.status, Header: header}, []byte(c.body), now)
+			until, limited := parseRateLimit(&http.Response{StatusCode: c.status, Header: header}, []byte(c.body), now)
 			var got time.Duration
 			if limited {
 				got = until.Sub(now)
@@ -82,7 +82,7 @@ func (w word) token(context.Context) (string, error) { return string(w), nil }
 
 func newExchange(host *answers) *http.Client {
 	return &http.Client{
-		Transport:     &exchange{origin: &url.URL{Scheme: "https", Host: "git.example.com"}, as: word("s3cret"), next: host},
+		Transport:     &apiTransport{origin: &url.URL{Scheme: "https", Host: "git.example.com"}, cred: word("s3cret"), next: host},
 		CheckRedirect: checkRedirect,
 	}
 }
@@ -202,7 +202,7 @@ func TestAnEndlessAnswerIsNotReadToItsEnd(t *testing.T) {
 		return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(body)}, nil
 	}}
 	err := send(t, newExchange(host), http.MethodGet, "https://git.example.com/")
-	if !errors.Is(classed(t.Context(), err), ErrTooLarge) || body.read > maxAnswer {
+	if !errors.Is(classifyError(t.Context(), err), ErrTooLarge) || body.read > maxResponseBytes {
 		t.Errorf("read %d bytes: %v", body.read, err)
 	}
 }
@@ -215,11 +215,11 @@ func TestATokenIsReadAnewWhenItsFileChanges(t *testing.T) {
 	}))
 	defer server.Close()
 	file := filepath.Join(t.TempDir(), "token")
-	at, err := locate(Config{Repository: server.URL + "/a/b", Kind: Gitea})
+	at, err := resolveAddress(Config{Repository: server.URL + "/a/b", Kind: Gitea})
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := at.client(tokenFile(file))
+	client := at.newHTTPClient(tokenFile(file))
 	if err := send(t, client, http.MethodGet, server.URL); !errors.Is(err, ErrCredential) {
 		t.Errorf("without a file: %v", err)
 	}

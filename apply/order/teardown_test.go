@@ -25,7 +25,7 @@ func TestADeletionKeepsItsOrderWhateverIsLeft(t *testing.T) {
 				left = append(left, c)
 			}
 		}
-		steps := ending(left)
+		steps := orderTeardown(left)
 		if len(steps) != len(left) {
 			t.Fatalf("selection %06b: %d steps for %d changes", selection, len(steps), len(left))
 		}

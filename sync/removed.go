@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// startRemovalReport runs [controller.reportRemovedManifest], which may call AWS. The roll-up is pending meanwhile.
+// startRemovalReport runs [controller.reportRemovedManifest] in the background, because that may call AWS. The roll-up stays
+// pending until it has finished.
 func (s *controller) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -23,8 +24,8 @@ func (s *controller) startRemovalReport(ctx context.Context, commit string, c de
 	})
 }
 
-// reportRemovedManifest says what it means that a cluster's manifest is gone from the branch:
-// nothing is wrong if the cluster was deleted before.
+// reportRemovedManifest posts the status of a cluster whose manifests were removed from the branch. It is a success only if the
+// cluster had been deleted before.
 func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c desired.Cluster) {
 	state := commitstatus.Failure
 	text := commitstatus.Describe(condition.Of(condition.ManifestGone))
@@ -38,7 +39,7 @@ func (s *controller) reportRemovedManifest(ctx context.Context, commit string, c
 	s.endPending(ctx, commit, c, state, text)
 }
 
-// removedManifestStatus finds out from AWS whether the deletion was finished.
+// removedManifestStatus asks AWS whether the deletion of a cluster has finished, and returns the state and text to post.
 func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluster) (commitstatus.State, string) {
 	planned, err := s.cfg.Plan(ctx, c)
 	switch {

@@ -11,64 +11,50 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/topology"
 )
 
-func topologyCommand() *cobra.Command {
-	var output string
-	var chosen selection
-	c := &cobra.Command{
-		Use:     "topology [PATH…]",
-		Short:   "Print the AWS resources that a manifest describes",
-		Example: "  quorate topology clusters/ha.example.com --output json",
-		Long: `Print the AWS resources that a manifest describes, without calling AWS.
-Manifests do not contain the account ID; set AWS_ACCOUNT_ID to supply it.`,
-		RunE: func(c *cobra.Command, _ []string) error {
-			cluster, warnings, err := chosen.cluster(c.Context(), c.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			for _, warning := range warnings {
-				fmt.Fprintln(c.ErrOrStderr(), warning)
-			}
-			kops, err := access.NewOfflineRenderer()
-			if err != nil {
-				return err
-			}
-			account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.SomeAccount)
-			if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
-				return err
-			}
-			var text strings.Builder
-			if err := printTopology(&text, output, cluster); err != nil {
-				return err
-			}
-			_, err = io.WriteString(c.OutOrStdout(), cluster.HidePlaceholders(text.String()))
-			return err
-		},
+// renderResources prints the AWS resources of the selected cluster, for quorate render --resources. It runs kops offline.
+func renderResources(c *cobra.Command, selected *selection, output string) error {
+	cluster, warnings, err := selected.loadSingleCluster(c.Context(), c.ErrOrStderr())
+	if err != nil {
+		return err
 	}
-	chosen.flags(c)
-	cli.AddOutputFlag(c, &output, "text", "json")
-	return c
+	for _, warning := range warnings {
+		fmt.Fprintln(c.ErrOrStderr(), warning)
+	}
+	kops, err := access.NewOfflineRenderer()
+	if err != nil {
+		return err
+	}
+	account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.SomeAccount)
+	if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
+		return err
+	}
+	var text strings.Builder
+	if err := printResources(&text, output, cluster); err != nil {
+		return err
+	}
+	_, err = io.WriteString(c.OutOrStdout(), cluster.HidePlaceholders(text.String()))
+	return err
 }
 
-func printTopology(w io.Writer, output string, cluster desired.Cluster) error {
+func printResources(w io.Writer, output string, cluster desired.Cluster) error {
 	if output == "json" {
 		return writeJSON(w, cluster.Topology)
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "KIND\tNAME\tWHAT")
 	for ref, r := range cluster.Topology.All() {
-		fmt.Fprintf(table, "%s\t%s\t%s\n", ref.Kind, ref.Name, what(r))
+		fmt.Fprintf(table, "%s\t%s\t%s\n", ref.Kind, ref.Name, describeResource(r))
 	}
 	return table.Flush()
 }
 
-// what tells the facts of a resource that users need first.
-func what(r topology.Resource) string {
+// describeResource returns the most important attributes of a resource, for the WHAT column. It is empty for some kinds.
+func describeResource(r topology.Resource) string {
 	switch r := r.(type) {
 	case topology.VPC:
 		return r.CIDR.String()

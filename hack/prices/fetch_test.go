@@ -1,4 +1,4 @@
-package pricelist
+package main
 
 import (
 	"context"
@@ -40,7 +40,7 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 	table := awssim.ListPrices()
 	table.Regions["us-east-1"].Instances.Prices["m5.large"] = 0.123
 	table.Regions["us-east-1"].Rates.Prices["gp3/mibps"] = 0.05
-	got, missing, err := Fetch(t.Context(), client(t, table), "us-east-1")
+	got, missing, err := fetchRegion(t.Context(), client(t, table), "us-east-1")
 	if err != nil || len(missing) > 0 {
 		t.Fatalf("missing %v, error %v", missing, err)
 	}
@@ -49,13 +49,13 @@ func TestWhatAWSAsksTodayIsWrittenDown(t *testing.T) {
 	if d := cmp.Diff(want, got, cmpopts.EquateApprox(0, 1e-9)); d != "" {
 		t.Errorf("prices (-want +got):\n%s", d)
 	}
-	if !strings.HasPrefix(got.Instances.Source, Source) {
+	if !strings.HasPrefix(got.Instances.Source, sourceName) {
 		t.Errorf("the source is %q", got.Instances.Source)
 	}
 }
 
 func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
-	got, missing, err := Fetch(t.Context(), client(t, awssim.ListPrices()), "cn-north-1")
+	got, missing, err := fetchRegion(t.Context(), client(t, awssim.ListPrices()), "cn-north-1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,13 +65,13 @@ func TestChinaIsInYuanAndLacksWhatTheListLacks(t *testing.T) {
 	if d := cmp.Diff(prices.Rates(), missing); d != "" {
 		t.Errorf("missing (-want +got):\n%s", d)
 	}
-	if Endpoint("cn-north-1") != "cn-northwest-1" || Endpoint("eu-west-1") != "us-east-1" {
+	if endpointRegion("cn-north-1") != "cn-northwest-1" || endpointRegion("eu-west-1") != "us-east-1" {
 		t.Error("the pricing API is asked in the wrong place")
 	}
 }
 
 func TestARegionThatIsNoneIsAnError(t *testing.T) {
-	if _, _, err := Fetch(t.Context(), client(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
+	if _, _, err := fetchRegion(t.Context(), client(t, awssim.ListPrices()), "eu-nowhere-1"); err == nil || !strings.Contains(err.Error(), "no instances in eu-nowhere-1") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -105,7 +105,7 @@ func TestWhatIsNotOnePriceOfTheRegionIsLeftOut(t *testing.T) {
 		instance("stepped.large", "", `"A.B.C": {"unit": "Hrs", "beginRange": "0", "pricePerUnit": {"USD": "0"}},
 			"A.B.E": {"unit": "Hrs", "beginRange": "100", "pricePerUnit": {"USD": "0.4"}}, "A.B.D": {"unit": "Hrs", "beginRange": "10", "pricePerUnit": {"USD": "0.5"}}`),
 	}
-	got, _, err := Fetch(t.Context(), list, "us-test-1")
+	got, _, err := fetchRegion(t.Context(), list, "us-test-1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,7 +120,7 @@ func TestAnAnswerThatCannotBeReadIsAnError(t *testing.T) {
 		"refused": nil, "no JSON": {"price"}, "no number": {instance("m5.large", "", `"A.B.C": {"unit": "Hrs", "pricePerUnit": {"USD": "dear"}}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, _, err := Fetch(t.Context(), list, "us-test-1"); err == nil || !strings.Contains(err.Error(), "prices of instances in us-test-1") {
+			if _, _, err := fetchRegion(t.Context(), list, "us-test-1"); err == nil || !strings.Contains(err.Error(), "prices of instances in us-test-1") {
 				t.Errorf("error %v", err)
 			}
 		})

@@ -1,0 +1,139 @@
+package diff
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/condition"
+)
+
+// clusterFile is the completed cluster spec: the state store file to which kops writes the Cluster, with all defaults filled
+// in, on every update.
+const clusterFile = "cluster-completed.spec"
+
+// immutableSettings are the settings that a running cluster cannot change freely, by their path in the completed cluster spec.
+// Each function returns the reason why the change is impossible, or the zero condition if this particular change is safe.
+var immutableSettings = map[string]func(want, have string) condition.Condition{
+	"spec.serviceClusterIPRange": checkServiceRangeChange,
+	"spec.podCIDR":               checkPodRangeChange,
+	"spec.clusterDNSDomain":      checkClusterDomainChange,
+	keyStoreSetting:              checkSecretStoreChange,
+	secretStoreSetting:           checkSecretStoreChange,
+	ciliumIPAMSetting:            checkIPAMChange,
+}
+
+const keyStoreSetting, secretStoreSetting = "spec.keyStore", "spec.secretStore"
+
+// ciliumIPAMSetting determines where pods get their addresses, so changing it is as disruptive as switching the network plugin.
+const ciliumIPAMSetting = "spec.networking.cilium.ipam"
+
+// refuseImmutableSettings forbids the changes to the completed cluster spec whose rollout could start but never succeed. It
+// modifies and returns changes.
+func refuseImmutableSettings(changes []FieldChange) []FieldChange {
+	for i, f := range changes {
+		reason := condition.Condition{}
+		if check := immutableSettings[f.Setting]; check != nil && f.Have != "" {
+			reason = check(f.Want, f.Have)
+		}
+		if etcdPath, ok := strings.CutPrefix(f.Setting, "spec.etcdClusters."); ok {
+			reason = checkEtcdClusterChange(etcdPath, f)
+		}
+		if f.Setting == issuerSetting && f.Have != "" && !isSafeIssuerSwap(changes, f) {
+			reason = condition.Of(condition.IssuerChanged, "new", f.Want, "old", f.Have)
+		}
+		if reason.Code != "" {
+			changes[i].forbid(reason)
+		}
+	}
+	return changes
+}
+
+// checkEtcdClusterChange returns the reason to refuse a change below spec.etcdClusters, or the zero condition. path is the rest
+// of the setting's path, such as "main.version".
+//
+// It refuses to add or remove a whole etcd cluster. A new one would only reach quorum once the second control-plane node is
+// replaced, and the quorum gate would not release that node without quorum. It also refuses changes that make etcd-manager stop
+// all members or create a new, empty cluster.
+func checkEtcdClusterChange(path string, f FieldChange) condition.Condition {
+	name, setting, hasSetting := strings.Cut(path, ".")
+	switch {
+	case !hasSetting && f.Want == "":
+		return condition.Of(condition.EtcdClusterRemoved, "etcd", name)
+	case !hasSetting && f.Have == "":
+		return condition.Of(condition.EtcdClusterAdded, "etcd", name)
+	case setting == "backups.backupStore" && f.Have != "":
+		return condition.Of(condition.EtcdBackupsMoved, "etcd", name, "old", f.Have)
+	case setting == "version" && !isSupportedEtcdUpgrade(f.Want, f.Have):
+		return condition.Of(condition.EtcdVersionSkips, "etcd", name, "old", f.Have)
+	}
+	return condition.Condition{}
+}
+
+// isSupportedEtcdUpgrade reports whether etcd-manager can go from version have to want one member at a time. It can only do so
+// to the same or the next minor version. Versions that cannot be parsed are accepted.
+func isSupportedEtcdUpgrade(want, have string) bool {
+	var to, from struct{ major, minor int }
+	_, wantErr := fmt.Sscanf(want, "%d.%d", &to.major, &to.minor)
+	_, haveErr := fmt.Sscanf(have, "%d.%d", &from.major, &from.minor)
+	unparsable := wantErr != nil || haveErr != nil
+	sameOrNextMinor := to.major == from.major && (to.minor == from.minor || to.minor == from.minor+1)
+	return unparsable || sameOrNextMinor
+}
+
+// issuerSetting is the issuer of service account tokens. API servers also accept the issuers in
+// additionalServiceAccountIssuers.
+const issuerSetting = "spec.kubeAPIServer.serviceAccountIssuer"
+
+// isSafeIssuerSwap reports whether the issuer change f keeps all tokens valid: the API servers already accept the new issuer as
+// an additional one, and will keep accepting the old one.
+func isSafeIssuerSwap(changes []FieldChange, f FieldChange) bool {
+	return slices.ContainsFunc(changes, func(other FieldChange) bool {
+		return other.Setting == "spec.kubeAPIServer.additionalServiceAccountIssuers" && strings.Contains(other.Have, f.Want) && strings.Contains(other.Want, f.Have)
+	})
+}
+
+// checkSecretStoreChange refuses to move the key store or secret store. kops would find nothing at the new location, and would
+// generate new keys and secrets.
+func checkSecretStoreChange(want, have string) condition.Condition {
+	if strings.TrimRight(want, "/") == strings.TrimRight(have, "/") {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.SecretsMoved, "old", have)
+}
+
+// checkClusterDomainChange refuses any new cluster DNS domain. CoreDNS serves one domain, and pods keep the one they started
+// with.
+func checkClusterDomainChange(_, have string) condition.Condition {
+	return condition.Of(condition.ClusterDomainMoved, "old", have)
+}
+
+// checkServiceRangeChange only allows the service CIDR to grow with the same first address, because the addresses of the API
+// and DNS services are derived from that address.
+func checkServiceRangeChange(want, have string) condition.Condition {
+	w := parseCIDR(want)
+	h := parseCIDR(have)
+	if w.Addr() == h.Addr() && w.Bits() <= h.Bits() {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.ServiceRangeMoved, "old", have)
+}
+
+// checkPodRangeChange only allows the pod CIDR to grow. kube-controller-manager exits if a node's CIDR is outside the range.
+func checkPodRangeChange(want, have string) condition.Condition {
+	w := parseCIDR(want)
+	h := parseCIDR(have)
+	if w.Contains(h.Addr()) && w.Bits() <= h.Bits() {
+		return condition.Condition{}
+	}
+	return condition.Of(condition.PodRangeMoved, "old", have)
+}
+
+func checkIPAMChange(_, _ string) condition.Condition { return condition.Of(condition.NetworkIsCut) }
+
+// parseCIDR returns the masked prefix, or the zero prefix if text is not a CIDR.
+func parseCIDR(text string) netip.Prefix {
+	p, _ := netip.ParsePrefix(text) // the zero prefix contains no address
+	return p.Masked()
+}

@@ -1,0 +1,267 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/internal/printable"
+)
+
+// A gate checks one rule that can block a change.
+type gate struct {
+	// overridable is true if [OverrideTrailer] skips this gate.
+	overridable bool
+	check       func(evaluation) Verdict
+}
+
+// gates run in this order. Those that need action from a user come first, so that an author does not wait for a window only to
+// learn that an approval is missing.
+var gates = []gate{
+	{check: evaluation.checkOverride},
+	{check: evaluation.checkDestroyLimit},
+	{check: evaluation.checkApprovals},
+	{check: evaluation.checkEnvironmentOrder, overridable: true},
+	{check: evaluation.checkPeerHealth, overridable: true},
+	{check: evaluation.checkFreezes, overridable: true},
+	{check: evaluation.checkWindows, overridable: true},
+	{check: evaluation.checkConcurrency},
+}
+
+// An evaluation is a [Question] together with the rules that apply to it. All gates share it.
+type evaluation struct {
+	Question
+	rules Rules
+	env   Environment
+	// overridden is true if the commit has an override trailer from a user who may override.
+	overridden bool
+}
+
+func (r Rules) newEvaluation(q Question) evaluation {
+	isListed := slices.ContainsFunc(r.Overriders, func(name string) bool {
+		return strings.EqualFold(strings.TrimPrefix(name, "@"), q.OverriddenBy)
+	})
+	mayOverride := len(r.Overriders) == 0 || q.Vouched && isListed
+	return evaluation{Question: q, rules: r, env: r.Of(q.Path), overridden: q.Override != "" && mayOverride}
+}
+
+var proceed = Verdict{Answer: Proceed}
+
+// checkOverride refuses a change whose override trailer comes from a user who may not override. Ignoring the trailer would
+// mislead the author, who expects it to take effect.
+func (e evaluation) checkOverride() Verdict {
+	if e.Override == "" || e.overridden {
+		return proceed
+	}
+	if !e.Vouched {
+		return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideUnverified, "trailer", OverrideTrailer, "may", strings.Join(e.rules.Overriders, " or "))}
+	}
+	return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideForbidden, "who", cmp.Or(e.OverriddenBy, "the author"), "may", strings.Join(e.rules.Overriders, ", "), "trailer", OverrideTrailer)}
+}
+
+// checkDestroyLimit refuses a change that removes a larger share of the cluster's resources than the environment allows.
+func (e evaluation) checkDestroyLimit() Verdict {
+	maxPercent := e.env.Destroy
+	if maxPercent == 0 || e.Ends || e.Destroys*100 <= maxPercent*e.Resources {
+		return proceed
+	}
+	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", e.Destroys, "resources", e.Resources, "environment", e.env.Name, "most", maxPercent)}
+}
+
+// checkApprovals refuses a change that lacks approvals for any of its risks. It checks the highest risk first.
+func (e evaluation) checkApprovals() Verdict {
+	for _, risk := range append([]diff.Risk{e.Risk}, e.Risks...) {
+		if v := e.checkApprovalsForRisk(risk); v.Answer != Proceed {
+			return v
+		}
+	}
+	return proceed
+}
+
+func (e evaluation) checkApprovalsForRisk(risk diff.Risk) Verdict {
+	for _, a := range e.env.Approvals {
+		if !a.appliesTo(risk) {
+			continue
+		}
+		whose := ""
+		if len(a.From) > 0 {
+			whose = " from " + strings.Join(a.From, ", ")
+		}
+		if n := e.countApprovers(a); n < a.Count {
+			why := condition.Of(condition.ApprovalsMissing, "risk", risk, "environment", e.env.Name, "needed", formatCount(a.Count, "approval"), "whose", whose, "has", n)
+			if e.Unknown.Code != "" { // report that first, because another approval may not help
+				why = e.Unknown.Suffix("; " + why.String())
+			}
+			return Verdict{Answer: Refuse, Reason: why}
+		}
+	}
+	return proceed
+}
+
+// countApprovers counts the distinct reviewers whose approval satisfies the rule. The author's own approval does not count.
+func (e evaluation) countApprovers(a Approval) int {
+	counted := map[string]bool{}
+	allowed := a.resolveApprovers(e.Owners)
+	for _, p := range e.Approvals {
+		matchesReviewer := func(name string) bool {
+			return strings.EqualFold(name, p.Name) || slices.ContainsFunc(p.Teams, func(t string) bool { return strings.EqualFold(t, name) })
+		}
+		if !strings.EqualFold(p.Name, e.Author) && (len(a.From) == 0 || slices.ContainsFunc(allowed, matchesReviewer)) {
+			counted[strings.ToLower(p.Name)] = true
+		}
+	}
+	return len(counted)
+}
+
+// resolveApprovers returns the users and teams in a.From, with [CodeOwners] replaced by owners and any leading @ removed.
+func (a Approval) resolveApprovers(owners []string) []string {
+	var names []string
+	for _, name := range a.From {
+		if name == CodeOwners {
+			names = append(names, owners...)
+			continue
+		}
+		names = append(names, name)
+	}
+	for i := range names {
+		names[i] = strings.TrimPrefix(names[i], "@")
+	}
+	return names
+}
+
+// checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
+// the soak time. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends last.
+func (e evaluation) checkEnvironmentOrder() Verdict {
+	soak := proceed
+	for _, name := range e.env.After {
+		for _, o := range e.clustersIn(name) {
+			switch ready := o.Healthy.Add(e.env.Soak); {
+			case !o.Current:
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.Trouble))}
+			case o.Healthy.IsZero():
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.Trouble))}
+			case e.Now.Before(ready) && ready.After(soak.Until):
+				soak = Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy))}
+			}
+		}
+	}
+	return soak
+}
+
+// checkPeerHealth stops a change from spreading within an environment once another cluster there is halted or unhealthy with it.
+// It does not stop a change that has begun on this cluster.
+func (e evaluation) checkPeerHealth() Verdict {
+	if e.Begun || e.env.Name == "" {
+		return proceed
+	}
+	for _, o := range e.clustersIn(e.env.Name) {
+		finishedChange := o.Current && !o.Busy
+		if o.Healthy.IsZero() && (o.Halted || finishedChange) {
+			how := "has the change and is not healthy with it"
+			if !o.Current {
+				how = "does not get on with the change"
+			}
+			return Verdict{Answer: Wait, Reason: condition.Of(condition.NeighbourUnhealthy, "cluster", o.Cluster, "how", how, "why", reasonSuffix(o.Trouble), "environment", e.env.Name)}
+		}
+	}
+	return proceed
+}
+
+// clustersIn returns the other clusters that belong to the named environment.
+func (e evaluation) clustersIn(environment string) []Other {
+	return slices.DeleteFunc(slices.Clone(e.Others), func(o Other) bool { return e.rules.Of(o.Path).Name != environment })
+}
+
+// reasonSuffix returns ": reason", or an empty string if there is no reason.
+func reasonSuffix(reason string) string {
+	if reason == "" {
+		return ""
+	}
+	return ": " + reason
+}
+
+func (e evaluation) checkFreezes() Verdict {
+	for _, f := range e.env.Freezes {
+		if f.isActive(e.Now) {
+			return Verdict{Answer: Wait, Until: f.To, Reason: condition.Of(condition.EnvironmentFrozen, "environment", e.env.Name, "until", formatTime(f.To), "why", reasonSuffix(f.Reason))}
+		}
+	}
+	return proceed
+}
+
+// checkWindows blocks a change outside the environment's windows, unless the change has begun and the overrun policy is [Finish].
+func (e evaluation) checkWindows() Verdict {
+	if e.Begun && e.env.Overrun == Finish {
+		return proceed
+	}
+	if isAnyOpen(e.env.Windows, e.Now) {
+		return proceed
+	}
+	next := nextOpening(e.env.Windows, e.Now)
+	how := "outside the windows of " + e.env.Name
+	if e.Begun {
+		how = "the window of " + e.env.Name + " has closed on a change that is in progress"
+	}
+	return Verdict{Answer: Wait, Until: next, Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next))}
+}
+
+// checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster whose change is in progress
+// keeps its slot. It can be blocked only by the quorum limit, and only if its change has newly become quorum-affecting.
+func (e evaluation) checkConcurrency() Verdict {
+	if e.Place >= diff.RiskQuorum {
+		return proceed
+	}
+	// A limit of zero is not enforced. A cluster that has a slot is exempt from the two general limits, and a change that affects
+	// no quorum is exempt from the quorum limit.
+	atOnce := e.rules.AtOnce
+	environmentAtOnce := e.env.AtOnce
+	quorumAtOnce := e.rules.QuorumAtOnce
+	if e.Place > diff.RiskNothing {
+		atOnce = 0
+		environmentAtOnce = 0
+	}
+	if e.Risk < diff.RiskQuorum {
+		quorumAtOnce = 0
+	}
+	affectsQuorum := func(o Other) bool { return o.Risk >= diff.RiskQuorum }
+	inSameEnvironment := func(o Other) bool { return e.rules.Of(o.Path).Name == e.env.Name }
+	for _, limit := range []struct {
+		most            int
+		counts          func(Other) bool
+		noun, qualifier string
+	}{
+		{atOnce, func(Other) bool { return true }, "cluster", ""},
+		{environmentAtOnce, inSameEnvironment, "cluster", " of " + e.env.Name},
+		{quorumAtOnce, affectsQuorum, "change", " that touches a quorum"},
+	} {
+		var busy []string
+		for _, o := range e.Others {
+			if o.Busy && limit.counts(o) {
+				busy = append(busy, o.Cluster)
+			}
+		}
+		if limit.most > 0 && len(busy) >= limit.most {
+			return Verdict{Answer: Wait, Reason: condition.Of(condition.ClustersAtWork, "most", formatCount(limit.most, limit.noun)+limit.qualifier, "busy", strings.Join(busy, ", "))}
+		}
+	}
+	return proceed
+}
+
+// formatCount returns a phrase such as "one cluster" or "3 clusters".
+func formatCount(n int, noun string) string {
+	if n == 1 {
+		return "one " + noun
+	}
+	return printable.Count(n, noun)
+}
+
+// formatTime formats t for a status message. It includes the time zone, because readers may be in another one.
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return "a time that the rules do not tell"
+	}
+	return t.Format("Mon 2 Jan 15:04 MST")
+}

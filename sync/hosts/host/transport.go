@@ -1,0 +1,242 @@
+package host
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/printable"
+)
+
+const (
+	// requestTimeout bounds one request, including redirects and reading the body.
+	requestTimeout = 30 * time.Second
+	// maxResponseBytes bounds one response. It fits a page of twenty of GitLab's longest comments.
+	maxResponseBytes = 32 << 20
+	// maxErrorResponseBytes is how much of an error response is read.
+	maxErrorResponseBytes = 16 << 10
+	// maxDetail bounds the host's text in an error message, in characters.
+	maxDetail = 200
+	// maxRedirects allows for a repository that was renamed.
+	maxRedirects = 3
+	// maxBackoff bounds the wait after a rate limit. GitHub has the longest rate limit window, which is one hour.
+	maxBackoff = time.Hour
+	// defaultBackoff is the wait if the host gives no time. GitHub says to "wait for at least one minute before retrying":
+	// https://docs.github.com/en/rest/using-the-rest-api/best-practices-for-using-the-rest-api
+	defaultBackoff = time.Minute
+)
+
+// userAgent is required by GitHub, and tells the host's administrators whom to ask.
+const userAgent = "quorate"
+
+// credential supplies the token for each request.
+type credential interface {
+	token(ctx context.Context) (string, error)
+}
+
+// apiTransport authenticates all requests to a host and obeys its rate limits. Contrary to the http.RoundTripper contract, it
+// returns a response with status 400 or above as an [Error]. The three client libraries each parse errors differently, and
+// none of them limits how much it reads.
+type apiTransport struct {
+	origin *url.URL // the only place that the credential is sent to
+	cred   credential
+	next   http.RoundTripper
+
+	mu               sync.Mutex
+	rateLimitedUntil time.Time // no request is sent before this time
+}
+
+// newHTTPClient returns an HTTP client for the host's API. If cred is nil, it adds no Authorization header.
+func (a address) newHTTPClient(cred credential) *http.Client {
+	transport := a.transport
+	if transport == nil {
+		transport = newNetworkTransport()
+	}
+	return &http.Client{
+		Timeout:       requestTimeout,
+		Transport:     withConditionalRequests(&apiTransport{origin: a.apiURL(), cred: cred, next: transport}),
+		CheckRedirect: checkRedirect,
+	}
+}
+
+func newNetworkTransport() *http.Transport {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.DialContext = (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 30 * time.Second}).DialContext
+	transport.ResponseHeaderTimeout = requestTimeout / 2
+	transport.MaxResponseHeaderBytes = 64 << 10
+	return transport
+}
+
+// checkRedirect allows the redirects of a renamed repository. It rejects a redirect that turns a POST into a GET, which would
+// appear to succeed without posting anything.
+func checkRedirect(req *http.Request, via []*http.Request) error {
+	if len(via) > maxRedirects || req.Method != via[0].Method {
+		return &Error{Class: ErrNotFound, Detail: "it has moved; give its new address"}
+	}
+	return nil
+}
+
+func (x *apiTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	if err := x.checkRequest(req); err != nil {
+		return nil, err
+	}
+	ctx := req.Context()
+	req = req.Clone(ctx)
+	req.Header.Set("User-Agent", userAgent)
+	if x.cred != nil {
+		token, err := x.cred.token(ctx)
+		if err != nil {
+			return nil, err
+		}
+		// GitHub, GitLab and Gitea accept every type of token as a bearer token.
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	resp, err := x.next.RoundTrip(req)
+	if err != nil {
+		return nil, classifyError(ctx, err)
+	}
+	if resp.StatusCode < http.StatusBadRequest {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes-1) // it reads one byte more to find out
+		return resp, nil
+	}
+	return nil, x.handleErrorResponse(req, resp)
+}
+
+// checkRequest rejects a request to another origin, and any request while the host's rate limit is in effect.
+func (x *apiTransport) checkRequest(req *http.Request) error {
+	if req.URL.Scheme != x.origin.Scheme || req.URL.Host != x.origin.Host {
+		return &Error{Class: ErrNotFound, Detail: x.origin.Host + " sends us to " + req.URL.Host + ", where our credential does not belong"}
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if time.Now().Before(x.rateLimitedUntil) {
+		return &Error{Class: ErrRateLimited, Until: x.rateLimitedUntil}
+	}
+	return nil
+}
+
+// handleErrorResponse converts an error response to an [Error]. For a rate limit, it also records when requests may resume.
+func (x *apiTransport) handleErrorResponse(req *http.Request, resp *http.Response) error {
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorResponseBytes)) // a partial body is good enough
+	apiErr := &Error{Status: resp.StatusCode, Detail: parseErrorDetail(body, req.Header.Get("Authorization"))}
+	if until, limited := parseRateLimit(resp, body, time.Now()); limited {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.rateLimitedUntil = until
+		apiErr.Class = ErrRateLimited
+		apiErr.Until = until
+		return apiErr
+	}
+	apiErr.Class = classifyStatus(resp.StatusCode)
+	return apiErr
+}
+
+func classifyStatus(status int) error {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return ErrRefused
+	case http.StatusNotFound, http.StatusGone:
+		return ErrNotFound
+	// A conflict is caused by a concurrent write, and is gone by the next attempt.
+	case http.StatusConflict, http.StatusRequestTimeout, http.StatusTooEarly:
+		return ErrUnavailable
+	}
+	if status >= http.StatusInternalServerError {
+		return ErrUnavailable
+	}
+	return ErrRejected
+}
+
+// parseRateLimit reports whether a response is a rate limit and, if so, returns when requests may resume.
+//
+// GitHub answers 403 or 429, with Retry-After for its secondary limits or with X-RateLimit-Remaining: 0 and
+// X-RateLimit-Reset in seconds of Unix time for the primary one, and sometimes only with a message:
+// https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api. GitLab answers 429 with
+// Retry-After and RateLimit-Reset: https://docs.gitlab.com/administration/settings/user_and_ip_rate_limits/.
+// Gitea has no limits of its own, but proxies in front of it answer 429 or 503 with Retry-After (RFC 9110, 10.2.3).
+func parseRateLimit(resp *http.Response, body []byte, now time.Time) (time.Time, bool) {
+	header := resp.Header
+	delay, hasDelay := parseRetryAfter(header, now)
+	mentionsLimit := bytes.Contains(bytes.ToLower(body), []byte("rate limit"))
+	quotaSpent := header.Get("X-RateLimit-Remaining") == "0" || header.Get("RateLimit-Remaining") == "0"
+	switch resp.StatusCode {
+	case http.StatusTooManyRequests:
+	case http.StatusForbidden:
+		if !hasDelay && !quotaSpent && !mentionsLimit {
+			return time.Time{}, false
+		}
+	case http.StatusServiceUnavailable:
+		if !hasDelay {
+			return time.Time{}, false
+		}
+	default:
+		return time.Time{}, false
+	}
+	if !hasDelay && (quotaSpent || !mentionsLimit) {
+		delay, hasDelay = parseRateLimitReset(header, now)
+	}
+	if !hasDelay {
+		delay = defaultBackoff
+	}
+	return now.Add(min(max(delay, time.Second), maxBackoff)), true
+}
+
+// parseRetryAfter returns the delay in the Retry-After header, which is either seconds or a date.
+func parseRetryAfter(header http.Header, now time.Time) (time.Duration, bool) {
+	value := header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 31); err == nil {
+		return time.Duration(seconds) * time.Second, true
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return at.Sub(now), true
+	}
+	return 0, false
+}
+
+// parseRateLimitReset returns the time until the rate limit window resets, from a header with a Unix time.
+func parseRateLimitReset(header http.Header, now time.Time) (time.Duration, bool) {
+	value := cmp.Or(header.Get("X-RateLimit-Reset"), header.Get("RateLimit-Reset"))
+	seconds, err := strconv.ParseUint(value, 10, 33)
+	if err != nil {
+		return 0, false
+	}
+	return time.Unix(int64(seconds), 0).Sub(now), true
+}
+
+// parseErrorDetail extracts a one-line message from an error response. All three hosts use "message", though GitLab may put
+// an object there or use "error". A proxy's HTML page yields "". The token is redacted if the host echoes it.
+func parseErrorDetail(body []byte, authorization string) string {
+	var response struct {
+		Message json.RawMessage `json:"message"`
+		Error   json.RawMessage `json:"error"`
+		Errors  json.RawMessage `json:"errors"`
+	}
+	if json.Unmarshal(body, &response) != nil {
+		return ""
+	}
+	var parts []string
+	for _, part := range []json.RawMessage{response.Message, response.Error, response.Errors} {
+		var text string
+		if json.Unmarshal(part, &text) != nil {
+			text = string(part)
+		}
+		if text != "" && text != "null" {
+			parts = append(parts, text)
+		}
+	}
+	text := strings.Join(parts, ": ")
+	if _, token, ok := strings.Cut(authorization, " "); ok && token != "" {
+		text = strings.ReplaceAll(text, token, "(our token)")
+	}
+	return printable.Shorten(text, maxDetail)
+}

@@ -1,0 +1,57 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/printable"
+	"github.com/quorate/quorate/sync/reconcile"
+	"github.com/quorate/quorate/topology"
+)
+
+// describeDeletion returns sentences that say what is deleted with a cluster, what is kept, and what an operator must remove.
+func describeDeletion(p reconcile.Planned) []string {
+	deleted := map[topology.Kind]int{}
+	for _, c := range p.Plan.Changes {
+		deleted[c.Ref.Kind]++
+	}
+	sentences := []string{fmt.Sprintf("The cluster will be deleted, with %s.", formatKindCounts(deleted, len(p.Plan.Instances)))}
+	var shared, blocking, leftovers []string
+	for ref, r := range p.State.Topology.All() {
+		if topology.Owner(r) == topology.Shared {
+			shared = append(shared, ref.String())
+		}
+	}
+	for _, l := range p.State.Leftovers {
+		name := fmt.Sprintf("%s %s", l.Kind, l.ID)
+		if l.InTheWay {
+			blocking = append(blocking, name)
+		} else {
+			leftovers = append(leftovers, name)
+		}
+	}
+	for _, group := range []struct {
+		title     string
+		resources []string
+	}{
+		{"Shared, and kept", shared}, {"Blocks the deletion; remove it yourself", blocking}, {"Has the cluster's tag and is kept; remove it yourself", leftovers},
+	} {
+		if len(group.resources) > 0 {
+			sentences = append(sentences, group.title+": "+printable.Some(group.resources, 10, ", ")+".")
+		}
+	}
+	return append(sentences, "The deletion starts with the merge. Remove the folder in a second pull request, once the status says that the cluster is deleted.")
+}
+
+// formatKindCounts lists the number of resources of each kind, in the order of [topology.Kinds], and then the number of
+// instances.
+func formatKindCounts(counts map[topology.Kind]int, instances int) string {
+	var parts []string
+	for _, kind := range topology.Kinds() {
+		if n := counts[kind]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, kind))
+		}
+	}
+	return strings.Join(slices.Concat(parts, []string{fmt.Sprintf("%d instances", instances)}), ", ")
+}
