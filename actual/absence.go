@@ -12,15 +12,15 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// Gone reports whether the EC2 resource with the given ID does not exist, has failed or is being deleted. It describes the
+// IsResourceGone reports whether the EC2 resource with the given ID does not exist, has failed or is being deleted. It describes the
 // resource by ID, because being absent from a list does not prove that a resource is gone. It supports volumes, and the network
 // resources that AWS would create a second time if asked.
-func Gone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
+func IsResourceGone(ctx context.Context, c awsapi.Clients, id string) (bool, error) {
 	output, err := describeByID(ctx, c.EC2, id)
-	if err == nil && awsapi.Entries(output) == 0 {
+	if err == nil && awsapi.CountEntries(output) == 0 {
 		err = errors.New("AWS neither shows it nor says that there is none")
 	}
-	if err != nil && awsapi.NotFound(err) {
+	if err != nil && awsapi.IsNotFound(err) {
 		return true, nil
 	}
 	if err != nil {

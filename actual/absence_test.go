@@ -27,7 +27,7 @@ func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
 			delete(cases, "nat-0123456789abcdef0")
 		}
 		for id, want := range cases {
-			if got, err := actual.Gone(t.Context(), w.Clients, id); got != want || err != nil {
+			if got, err := actual.IsResourceGone(t.Context(), w.Clients, id); got != want || err != nil {
 				t.Errorf("%s is gone: %v (%v), want %v", id, got, err, want)
 			}
 		}
@@ -35,7 +35,7 @@ func TestOnlyAnAnswerToItsIDSaysThatSomethingIsGone(t *testing.T) {
 			return
 		}
 		w.region.SetIntercept(awssim.EveryNth(1, awssim.Deny))
-		if gone, err := actual.Gone(t.Context(), w.Clients, vpc); gone || err == nil {
+		if gone, err := actual.IsResourceGone(t.Context(), w.Clients, vpc); gone || err == nil {
 			t.Errorf("nobody could ask, and it is gone: %v (%v)", gone, err)
 		}
 	})

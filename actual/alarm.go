@@ -30,12 +30,12 @@ func observeAlarms(ctx context.Context, o *observation) error {
 		AlarmNamePrefix: aws.String(topology.AlarmPrefix(o.scope.Cluster)), AlarmTypes: []cwtypes.AlarmType{cwtypes.AlarmTypeMetricAlarm}, MaxRecords: page100,
 	})
 	var err error
-	o.alarms.found, err = awsapi.All(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm { return p.MetricAlarms })
+	o.alarms.found, err = awsapi.CollectPages(ctx, pages, func(p *cloudwatch.DescribeAlarmsOutput) []cwtypes.MetricAlarm { return p.MetricAlarms })
 	return err
 }
 
 func observeAlarmTags(ctx context.Context, o *observation) (err error) {
-	o.alarms.tags, err = awsapi.Each(ctx, o.alarms.found, awsapi.IfThere(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
+	o.alarms.tags, err = awsapi.MapConcurrently(ctx, o.alarms.found, awsapi.IgnoreNotFound(func(ctx context.Context, a cwtypes.MetricAlarm) (topology.Tags, error) {
 		out, err := o.clients.CloudWatch.ListTagsForResource(ctx, &cloudwatch.ListTagsForResourceInput{ResourceARN: a.AlarmArn})
 		if err != nil {
 			return nil, err

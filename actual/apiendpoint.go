@@ -38,7 +38,7 @@ func observeAPIAddresses(ctx context.Context, o *observation) error {
 	pages := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", aws.ToString(balancer.VpcId)), awsapi.Filter("interface-type", "network_load_balancer")},
 	})
-	interfaces, err := awsapi.All(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
+	interfaces, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface { return p.NetworkInterfaces })
 	needsIPv6 := balancer.IpAddressType == elbtypes.IpAddressTypeDualstack
 	ready := map[string]bool{} // by subnet ID
 	for _, eni := range interfaces {

@@ -30,7 +30,7 @@ func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 		},
 		MaxRecords: page100,
 	})
-	found, err := awsapi.All(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
+	found, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
 		return p.AutoScalingGroups
 	})
 	o.groups.found = slices.DeleteFunc(found, func(g asgtypes.AutoScalingGroup) bool { return aws.ToString(g.Status) != "" })
@@ -39,7 +39,7 @@ func observeAutoScalingGroups(ctx context.Context, o *observation) error {
 
 // pinnedVersion returns the launch template version that a group launches new instances from.
 func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion {
-	spec := awsapi.TemplateOf(g)
+	spec := awsapi.LaunchTemplateOf(g)
 	if spec == nil {
 		return templateVersion{}
 	}
@@ -48,7 +48,7 @@ func (o *observation) pinnedVersion(g asgtypes.AutoScalingGroup) templateVersion
 
 // versionAlias returns "$Latest" or "$Default" if the group uses that alias, or "" if it is pinned to a version number.
 func versionAlias(g asgtypes.AutoScalingGroup) string {
-	spec := awsapi.TemplateOf(g)
+	spec := awsapi.LaunchTemplateOf(g)
 	if spec == nil {
 		return ""
 	}
@@ -123,7 +123,7 @@ func (o *observation) groupNamesWithTag(tag string) []*string {
 	return names
 }
 
-// collectMarks returns the tags in which Quorate records its progress ([topology.IsMark]), for each security group and Auto
+// collectMarks returns the tags in which Quorate records its progress ([topology.IsMarkTag]), for each security group and Auto
 // Scaling group that has any.
 func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
 	marks := map[topology.Ref]topology.Tags{}
@@ -133,7 +133,7 @@ func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
 	for _, g := range o.groups.found {
 		ref := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)}
 		for _, t := range g.Tags {
-			if key := aws.ToString(t.Key); topology.IsMark(key) && o.resources[ref] != nil {
+			if key := aws.ToString(t.Key); topology.IsMarkTag(key) && o.resources[ref] != nil {
 				marks[ref] = marks[ref].With(topology.Tags{key: aws.ToString(t.Value)})
 			}
 		}
@@ -167,5 +167,5 @@ func splitSubnetIDs(list string) []string {
 }
 
 func sortedStrings[T any](list []T, text func(T) *string) []string {
-	return slices.Sorted(slices.Values(awsapi.Texts(list, text)))
+	return slices.Sorted(slices.Values(awsapi.MapToStrings(list, text)))
 }

@@ -19,7 +19,7 @@ var (
 
 // fetchExisting calls fetch for each item concurrently, and omits the items that AWS does not find.
 func fetchExisting[Item, T any](ctx context.Context, items []Item, fetch func(context.Context, Item) (*T, error)) (found []T, err error) {
-	results, err := awsapi.Each(ctx, items, awsapi.IfThere(fetch))
+	results, err := awsapi.MapConcurrently(ctx, items, awsapi.IgnoreNotFound(fetch))
 	for _, result := range results {
 		if result != nil {
 			found = append(found, *result)
@@ -30,7 +30,7 @@ func fetchExisting[Item, T any](ctx context.Context, items []Item, fetch func(co
 
 // fetchByKey calls fetch for each key concurrently, and returns the results by key.
 func fetchByKey[T any](ctx context.Context, keys []string, fetch func(context.Context, string) (T, error)) (map[string]T, error) {
-	responses, err := awsapi.Each(ctx, keys, fetch)
+	responses, err := awsapi.MapConcurrently(ctx, keys, fetch)
 	m := make(map[string]T, len(keys))
 	for i, key := range keys {
 		m[key] = responses[i]

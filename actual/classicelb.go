@@ -51,7 +51,7 @@ func (o *observation) classicNames() []string {
 		}
 	}
 	for _, l := range o.ownedLoadBalancers() {
-		if replaces, ok := topology.ParseReplaces(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagReplaces]); ok {
+		if replaces, ok := topology.ParseReplacesTag(o.loadBalancers.tags[aws.ToString(l.LoadBalancerArn)][topology.TagReplaces]); ok {
 			names = append(names, replaces.AWSName)
 		}
 	}
@@ -81,7 +81,7 @@ func (o *observation) classicNamesForHost(host string) []string {
 // describeClassicELB reads the description, tags and attributes of a Classic load balancer concurrently.
 func (o *observation) describeClassicELB(ctx context.Context, name string) (*classicResponse, error) {
 	var a classicResponse
-	return &a, awsapi.Together(func() error {
+	return &a, awsapi.RunConcurrently(func() error {
 		out, err := o.clients.ClassicELB.DescribeLoadBalancers(ctx, &classicelb.DescribeLoadBalancersInput{LoadBalancerNames: []string{name}})
 		if err == nil {
 			a.LoadBalancerDescription = firstOrZero(out.LoadBalancerDescriptions)
@@ -177,7 +177,7 @@ func (o *observation) classicRefs(names []string) []topology.Ref {
 // As long as it does, the tag tracks the migration and is hidden from the plan. Afterwards the tag is obsolete, and shows up as
 // a difference.
 func (o *observation) isReplacingClassicELB(tags topology.Tags) bool {
-	replaces, ok := topology.ParseReplaces(tags[topology.TagReplaces])
+	replaces, ok := topology.ParseReplacesTag(tags[topology.TagReplaces])
 	return ok && slices.ContainsFunc(o.classicELBs, func(a classicResponse) bool {
 		return aws.ToString(a.LoadBalancerName) == replaces.AWSName && o.isOwnedBalancer(a.tags)
 	})

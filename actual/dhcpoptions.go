@@ -13,7 +13,7 @@ import (
 
 func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeDhcpOptionsPaginator(o.clients.EC2, &ec2.DescribeDhcpOptionsInput{Filters: o.ownershipFilters(), MaxResults: page1000})
-	o.dhcpOptions, err = awsapi.All(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
+	o.dhcpOptions, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeDhcpOptionsOutput) []ec2types.DhcpOptions { return p.DhcpOptions })
 	return err
 }
 
@@ -27,7 +27,7 @@ func convertDHCPOptions(o *observation) {
 		}
 		options := topology.DHCPOptions{Name: ident.name, Tags: tags, Ownership: ident.owner}
 		for _, c := range d.DhcpConfigurations {
-			switch values := awsapi.Texts(c.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(c.Key) {
+			switch values := awsapi.MapToStrings(c.Values, func(v ec2types.AttributeValue) *string { return v.Value }); aws.ToString(c.Key) {
 			case "domain-name":
 				options.DomainName = firstOrZero(values)
 			case "domain-name-servers":

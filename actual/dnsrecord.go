@@ -37,7 +37,7 @@ func (o *observation) recordNames() []string {
 	names := slices.DeleteFunc(o.scope.RecordNames(), func(name string) bool {
 		return !o.isInClusterDomain(name) && !(topology.HostedZone{Name: o.zone.name}).Encloses(name)
 	})
-	slices.SortFunc(names, func(a, b string) int { return strings.Compare(awsapi.DNSOrder(a), awsapi.DNSOrder(b)) })
+	slices.SortFunc(names, func(a, b string) int { return strings.Compare(awsapi.DNSSortKey(a), awsapi.DNSSortKey(b)) })
 	return slices.Compact(names)
 }
 
@@ -68,7 +68,7 @@ func observeDNSRecords(ctx context.Context, o *observation) error {
 	if o.zone.id == "" {
 		return nil
 	}
-	responses, err := awsapi.Each(ctx, o.recordRanges(), o.listRecords)
+	responses, err := awsapi.MapConcurrently(ctx, o.recordRanges(), o.listRecords)
 	names := o.recordNames()
 	for _, r := range slices.Concat(responses...) {
 		if slices.Contains(names, recordName(r)) && (r.Type == dnstypes.RRTypeA || r.Type == dnstypes.RRTypeAaaa) {
@@ -87,7 +87,7 @@ func (o *observation) listRecords(ctx context.Context, s nameRange) ([]dnstypes.
 			return nil, err
 		}
 		for _, r := range page.ResourceRecordSets {
-			if awsapi.DNSOrder(recordName(r)) > awsapi.DNSOrder(s.to) {
+			if awsapi.DNSSortKey(recordName(r)) > awsapi.DNSSortKey(s.to) {
 				return found, nil
 			}
 			found = append(found, r)
@@ -187,5 +187,5 @@ func describeRecordTarget(r dnstypes.ResourceRecordSet) string {
 }
 
 func recordValues(r dnstypes.ResourceRecordSet) []string {
-	return awsapi.Texts(r.ResourceRecords, func(v dnstypes.ResourceRecord) *string { return v.Value })
+	return awsapi.MapToStrings(r.ResourceRecords, func(v dnstypes.ResourceRecord) *string { return v.Value })
 }

@@ -47,7 +47,7 @@ func (o *observation) describeEgressOnlyGateways(ctx context.Context, filters []
 		Filters: filters, MaxResults: aws.Int32(page255),
 	})
 	o.egressOnly.observed = true
-	o.egressOnly.found, err = awsapi.All(ctx, pages, func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
+	o.egressOnly.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeEgressOnlyInternetGatewaysOutput) []ec2types.EgressOnlyInternetGateway {
 		return p.EgressOnlyInternetGateways
 	})
 	return err

@@ -41,11 +41,11 @@ func observeEventRules(ctx context.Context, o *observation) error {
 
 // observeEventRuleDetails reads the tags and targets of the rules concurrently.
 func observeEventRuleDetails(ctx context.Context, o *observation) error {
-	return awsapi.Together(func() error { return observeEventRuleTags(ctx, o) }, func() error { return observeEventRuleTargets(ctx, o) })
+	return awsapi.RunConcurrently(func() error { return observeEventRuleTags(ctx, o) }, func() error { return observeEventRuleTargets(ctx, o) })
 }
 
 func observeEventRuleTags(ctx context.Context, o *observation) (err error) {
-	o.eventRules.tags, err = awsapi.Each(ctx, o.eventRules.found, awsapi.IfThere(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
+	o.eventRules.tags, err = awsapi.MapConcurrently(ctx, o.eventRules.found, awsapi.IgnoreNotFound(func(ctx context.Context, r ebtypes.Rule) (topology.Tags, error) {
 		out, err := o.clients.EventBridge.ListTagsForResource(ctx, &eventbridge.ListTagsForResourceInput{ResourceARN: r.Arn})
 		if err != nil {
 			return nil, err

@@ -47,7 +47,7 @@ func observeHostedZone(ctx context.Context, o *observation) error {
 
 func (o *observation) observeZoneByID(ctx context.Context, id string) error {
 	out, err := o.clients.Route53.GetHostedZone(ctx, &route53.GetHostedZoneInput{Id: &id})
-	if awsapi.NotFound(err) {
+	if awsapi.IsNotFound(err) {
 		o.zone.problem = condition.Of(condition.ReferenceNotFound, "kind", "hosted zone", "id", id, "where", "this account", "field", "dnsZone")
 		return nil
 	}
@@ -78,7 +78,7 @@ func (o *observation) listZonesByName(ctx context.Context, names []string) ([]dn
 	listedUpTo := "" // all zones that sort before this are in found
 	for _, name := range names {
 		in := &route53.ListHostedZonesByNameInput{DNSName: aws.String(name), MaxItems: page100}
-		for listedUpTo <= awsapi.DNSOrder(name) {
+		for listedUpTo <= awsapi.DNSSortKey(name) {
 			out, err := o.clients.Route53.ListHostedZonesByName(ctx, in)
 			if err != nil {
 				return nil, err
@@ -87,7 +87,7 @@ func (o *observation) listZonesByName(ctx context.Context, names []string) ([]dn
 			if !out.IsTruncated {
 				return uniqueByID(found, zoneKey), nil
 			}
-			listedUpTo = awsapi.DNSOrder(aws.ToString(out.NextDNSName))
+			listedUpTo = awsapi.DNSSortKey(aws.ToString(out.NextDNSName))
 			in.DNSName = out.NextDNSName
 			in.HostedZoneId = out.NextHostedZoneId
 		}

@@ -50,7 +50,7 @@ func observePolicyNames(ctx context.Context, o *observation) error {
 	for _, role := range o.clusterRoleNames() {
 		requests = append(requests, request{role, o.listInlinePolicyNames}, request{role, o.listAttachedPolicyARNs})
 	}
-	responses, err := awsapi.Each(ctx, requests, func(ctx context.Context, r request) ([]string, error) { return r.list(ctx, r.role) })
+	responses, err := awsapi.MapConcurrently(ctx, requests, func(ctx context.Context, r request) ([]string, error) { return r.list(ctx, r.role) })
 	o.roles.managed = map[string][]string{}
 	for i := 0; i < len(requests); i += 2 {
 		role := requests[i].role
@@ -75,18 +75,18 @@ func (o *observation) clusterRoleNames() []string {
 
 func (o *observation) listInlinePolicyNames(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListRolePoliciesPaginator(o.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &role, MaxItems: page1000})
-	return awsapi.All(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	return awsapi.CollectPages(ctx, pages, func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 }
 
 func (o *observation) listAttachedPolicyARNs(ctx context.Context, role string) ([]string, error) {
 	pages := iam.NewListAttachedRolePoliciesPaginator(o.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &role, MaxItems: page1000})
-	return awsapi.All(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []string {
-		return awsapi.Texts(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
+	return awsapi.CollectPages(ctx, pages, func(p *iam.ListAttachedRolePoliciesOutput) []string {
+		return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
 	})
 }
 
 func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
-	o.roles.policies, err = awsapi.Each(ctx, o.roles.policies, func(ctx context.Context, p inlinePolicy) (inlinePolicy, error) {
+	o.roles.policies, err = awsapi.MapConcurrently(ctx, o.roles.policies, func(ctx context.Context, p inlinePolicy) (inlinePolicy, error) {
 		out, err := o.clients.IAM.GetRolePolicy(ctx, &iam.GetRolePolicyInput{RoleName: &p.role, PolicyName: &p.name})
 		if err == nil {
 			p.document = aws.ToString(out.PolicyDocument)

@@ -113,7 +113,7 @@ func (o *observation) templateAMIs() map[topology.Ref][]string {
 
 func observeImages(ctx context.Context, o *observation) error {
 	names := slices.Compact(slices.Sorted(slices.Values(o.scope.Images)))
-	responses, err := awsapi.Each(ctx, names, awsapi.IfThere(o.resolveImage))
+	responses, err := awsapi.MapConcurrently(ctx, names, awsapi.IgnoreNotFound(o.resolveImage))
 	o.images.byName = map[string]ec2types.Image{}
 	for i, image := range responses {
 		if image != nil {

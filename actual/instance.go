@@ -52,8 +52,8 @@ const (
 // launchedFrom returns the launch template version of an instance. It prefers the instance's tags, and falls back to the
 // group's record.
 func (o *observation) launchedFrom(i ec2types.Instance, m membership) templateVersion {
-	id := awsapi.TagOf(i.Tags, tagTemplateID)
-	version := awsapi.TagOf(i.Tags, tagTemplateVersion)
+	id := awsapi.TagValue(i.Tags, tagTemplateID)
+	version := awsapi.TagValue(i.Tags, tagTemplateVersion)
 	if id != "" && version != "" {
 		return templateVersion{id, version}
 	}

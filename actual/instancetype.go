@@ -20,7 +20,7 @@ func observeInstanceTypes(ctx context.Context, o *observation) error {
 		return nil
 	}
 	pages := ec2.NewDescribeInstanceTypesPaginator(o.clients.EC2, &ec2.DescribeInstanceTypesInput{Filters: []types.Filter{awsapi.Filter("instance-type", o.scope.InstanceTypes...)}})
-	found, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
+	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
 	o.instanceTypes = map[string]instancetype.Type{}
 	for _, info := range found {
 		o.instanceTypes[string(info.InstanceType)] = ConvertInstanceType(info)

@@ -14,7 +14,7 @@ import (
 func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 	o.gateways, err = describeAll(o.filterSets(topology.KindInternetGateway, "attachment.vpc-id"), func(filters []ec2types.Filter) ([]ec2types.InternetGateway, error) {
 		pages := ec2.NewDescribeInternetGatewaysPaginator(o.clients.EC2, &ec2.DescribeInternetGatewaysInput{Filters: filters, MaxResults: page1000})
-		return awsapi.All(ctx, pages, func(p *ec2.DescribeInternetGatewaysOutput) []ec2types.InternetGateway { return p.InternetGateways })
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInternetGatewaysOutput) []ec2types.InternetGateway { return p.InternetGateways })
 	}, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId })
 	return err
 }

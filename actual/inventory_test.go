@@ -374,7 +374,7 @@ func TestADeniedListHidesNoDrift(t *testing.T) {
 	compare := func(wantOwn, wantOther string) {
 		t.Helper()
 		changed, err := a.inventory.Compare(t.Context(), []*inventory.Baseline{own, other})
-		if _, denied := awsapi.Denied(err); !denied || changed[own] != wantOwn || changed[other] != wantOther {
+		if _, denied := awsapi.DeniedAction(err); !denied || changed[own] != wantOwn || changed[other] != wantOther {
 			t.Errorf("got %q and %q, want %q and %q; error: %v", changed[own], changed[other], wantOwn, wantOther, err)
 		}
 	}

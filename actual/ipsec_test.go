@@ -13,7 +13,7 @@ import (
 func TestCiliumsAddonIsCurrentOnlyIfTheChannelHasItsHash(t *testing.T) {
 	const path, addon = topology.CiliumFolder + "a.yaml", "stringData:\n  keys: real\n"
 	for hashed, current := range map[string]bool{addon: true, "stringData:\n  keys: newer\n": false} {
-		l := storeObserver{contents: map[string]string{path: addon, topology.Channel: fmt.Sprintf("manifestHash: %x\n", sha256.Sum256([]byte(hashed)))}}
+		l := storeObserver{contents: map[string]string{path: addon, topology.BootstrapChannel: fmt.Sprintf("manifestHash: %x\n", sha256.Sum256([]byte(hashed)))}}
 		l.hideIPsecKeys()
 		if got := l.contents[path]; (got == topology.NoIPsecKeys) != current || strings.Contains(got, "real") {
 			t.Errorf("with the hash of %q the addon is seen as %q", hashed, got)

@@ -102,5 +102,5 @@ func (o *observation) selectObservers() []kindObserver {
 	return append(order, instanceObserver)
 }
 
-// convertNothing is the conversion for data that does not become a resource, and for the kinds that [Store] adds later.
+// convertNothing is the conversion for data that does not become a resource, and for the kinds that [ObserveStore] adds later.
 func convertNothing(*observation) {}

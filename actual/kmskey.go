@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// KeyARN resolves a KMS key alias to the key's ARN. EC2 reports a volume's key only by ARN.
-func KeyARN(ctx context.Context, c awsapi.Clients, alias string) (string, error) {
+// ResolveKeyAlias resolves a KMS key alias to the key's ARN. EC2 reports a volume's key only by ARN.
+func ResolveKeyAlias(ctx context.Context, c awsapi.Clients, alias string) (string, error) {
 	out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &alias})
 	if err != nil {
 		return "", err

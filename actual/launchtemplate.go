@@ -34,7 +34,7 @@ type templateVersion struct {
 
 func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ownershipFilters(), MaxResults: page200})
-	o.launchTemplates.found, err = awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
+	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
 	if !o.scope.Ends { // Karpenter manages its own templates, which have the cluster's tags
 		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
 			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
@@ -45,7 +45,7 @@ func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 
 // observeTemplateVersions reads the latest version of each template, and the versions that groups and instances use.
 func observeTemplateVersions(ctx context.Context, o *observation) error {
-	responses, err := awsapi.Each(ctx, o.launchTemplates.found, o.readVersions)
+	responses, err := awsapi.MapConcurrently(ctx, o.launchTemplates.found, o.readVersions)
 	o.launchTemplates.versions = map[templateVersion]ec2types.LaunchTemplateVersion{}
 	for _, v := range slices.Concat(responses...) {
 		o.launchTemplates.versions[templateVersion{aws.ToString(v.LaunchTemplateId), formatVersion(v.VersionNumber)}] = v
@@ -84,14 +84,14 @@ func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTem
 	if err == nil {
 		return out.LaunchTemplateVersions, nil
 	}
-	if !awsapi.NotFound(err) {
+	if !awsapi.IsNotFound(err) {
 		return nil, err
 	}
 	// One of the requested versions was deleted, so list all versions that still exist.
 	input.Versions = nil
 	input.MaxResults = page200
 	pages := ec2.NewDescribeLaunchTemplateVersionsPaginator(o.clients.EC2, &input)
-	return awsapi.All(ctx, pages, func(p *ec2.DescribeLaunchTemplateVersionsOutput) []ec2types.LaunchTemplateVersion {
+	return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplateVersionsOutput) []ec2types.LaunchTemplateVersion {
 		return p.LaunchTemplateVersions
 	})
 }

@@ -52,7 +52,7 @@ func observeLeftovers(ctx context.Context, o *observation) error {
 	interfaces := ec2.NewDescribeNetworkInterfacesPaginator(o.clients.EC2, &ec2.DescribeNetworkInterfacesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
 	})
-	o.leftoverCandidates.interfaces, err = awsapi.All(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
+	o.leftoverCandidates.interfaces, err = awsapi.CollectPages(ctx, interfaces, func(p *ec2.DescribeNetworkInterfacesOutput) []ec2types.NetworkInterface {
 		return p.NetworkInterfaces
 	})
 	if err != nil {
@@ -61,14 +61,14 @@ func observeLeftovers(ctx context.Context, o *observation) error {
 	groups := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{
 		Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpcs...)}, MaxResults: page1000,
 	})
-	o.leftoverCandidates.groups, err = awsapi.All(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+	o.leftoverCandidates.groups, err = awsapi.CollectPages(ctx, groups, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	return err
 }
 
 // vpcIDs returns the sorted IDs of the observed VPCs, and of the VPCs of the observed subnets.
 func (o *observation) vpcIDs() []string {
-	ids := awsapi.Texts(o.vpcs.found, func(v ec2types.Vpc) *string { return v.VpcId })
-	ids = append(ids, awsapi.Texts(o.subnets, func(s ec2types.Subnet) *string { return s.VpcId })...)
+	ids := awsapi.MapToStrings(o.vpcs.found, func(v ec2types.Vpc) *string { return v.VpcId })
+	ids = append(ids, awsapi.MapToStrings(o.subnets, func(s ec2types.Subnet) *string { return s.VpcId })...)
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }
@@ -146,7 +146,7 @@ func (o *observation) addLeftoverSecurityGroups() {
 		}
 		_, tagged := tags[topology.OwnershipTag(o.scope.Cluster)]
 		vpc := o.resources[o.refByID(g.VpcId)]
-		inOwnedVPC := vpc != nil && topology.Owner(vpc) == topology.Owned
+		inOwnedVPC := vpc != nil && topology.OwnershipOf(vpc) == topology.Owned
 		switch name := aws.ToString(g.GroupName); {
 		case tagged:
 			o.addBlockingLeftover(candidate{kind: topology.KindSecurityGroup, id: id, tags: tags}, "Kubernetes created the group "+name+"; it is never removed: delete it with the load balancer that uses it")
@@ -185,10 +185,10 @@ func isNATGatewayInterface(n ec2types.NetworkInterface) bool {
 
 // usesOwnedResource reports whether an interface uses a security group, subnet or VPC that the cluster owns.
 func (o *observation) usesOwnedResource(n ec2types.NetworkInterface) bool {
-	ids := append(awsapi.Texts(n.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }), aws.ToString(n.SubnetId), aws.ToString(n.VpcId))
+	ids := append(awsapi.MapToStrings(n.Groups, func(g ec2types.GroupIdentifier) *string { return g.GroupId }), aws.ToString(n.SubnetId), aws.ToString(n.VpcId))
 	return slices.ContainsFunc(ids, func(id string) bool {
 		r := o.resources[o.refs[id]]
-		return r != nil && topology.Owner(r) == topology.Owned
+		return r != nil && topology.OwnershipOf(r) == topology.Owned
 	})
 }
 

@@ -20,7 +20,7 @@ func observeLifecycleHooks(ctx context.Context, o *observation) error {
 	groups := slices.DeleteFunc(slices.Clone(o.groups.found), func(g asgtypes.AutoScalingGroup) bool {
 		return o.queues.url == "" && !hadWarmPool(g)
 	})
-	responses, err := awsapi.Each(ctx, groups, awsapi.IfThere(func(ctx context.Context, g asgtypes.AutoScalingGroup) ([]asgtypes.LifecycleHook, error) {
+	responses, err := awsapi.MapConcurrently(ctx, groups, awsapi.IgnoreNotFound(func(ctx context.Context, g asgtypes.AutoScalingGroup) ([]asgtypes.LifecycleHook, error) {
 		out, err := o.clients.AutoScaling.DescribeLifecycleHooks(ctx, &autoscaling.DescribeLifecycleHooksInput{AutoScalingGroupName: g.AutoScalingGroupName})
 		if err != nil {
 			return nil, err
@@ -45,7 +45,7 @@ func convertLifecycleHooks(o *observation) {
 	for _, h := range o.hooks {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(h.AutoScalingGroupName)}
 		resource, inTopology := o.resources[group]
-		if !inTopology || !isKopsHook(aws.ToString(h.LifecycleHookName), topology.Labels(resource)[topology.TagGroup]) {
+		if !inTopology || !isKopsHook(aws.ToString(h.LifecycleHookName), topology.TagsOf(resource)[topology.TagGroup]) {
 			continue
 		}
 		hook := topology.LifecycleHook{

@@ -13,9 +13,9 @@ import (
 )
 
 func observeListeners(ctx context.Context, o *observation) error {
-	responses, err := awsapi.Each(ctx, o.ownedLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
+	responses, err := awsapi.MapConcurrently(ctx, o.ownedLoadBalancers(), func(ctx context.Context, l elbtypes.LoadBalancer) ([]elbtypes.Listener, error) {
 		pages := elb.NewDescribeListenersPaginator(o.clients.ELB, &elb.DescribeListenersInput{LoadBalancerArn: l.LoadBalancerArn, PageSize: page400})
-		return awsapi.All(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
+		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
 	})
 	o.listeners = slices.Concat(responses...)
 	return err

@@ -43,7 +43,7 @@ func listOrDescribe[T any](o *observation, arnType string, describe func(arns []
 	arns = slices.DeleteFunc(arns, func(arn string) bool { return !strings.Contains(arn, arnType) })
 	for chunk := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(arns))), maxTagARNs) {
 		batch, err := describe(chunk)
-		if awsapi.NotFound(err) {
+		if awsapi.IsNotFound(err) {
 			return describe(nil)
 		}
 		if err != nil {
@@ -59,7 +59,7 @@ func listOrDescribe[T any](o *observation, arnType string, describe func(arns []
 func observeLoadBalancers(ctx context.Context, o *observation) error {
 	found, err := listOrDescribe(o, ":loadbalancer/", func(arns []string) ([]elbtypes.LoadBalancer, error) {
 		pages := elb.NewDescribeLoadBalancersPaginator(o.clients.ELB, &elb.DescribeLoadBalancersInput{LoadBalancerArns: arns, PageSize: elbPageSize(arns)})
-		return awsapi.All(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
+		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeLoadBalancersOutput) []elbtypes.LoadBalancer { return p.LoadBalancers })
 	})
 	o.loadBalancers.found = slices.DeleteFunc(found, func(l elbtypes.LoadBalancer) bool {
 		return l.Type != elbtypes.LoadBalancerTypeEnumNetwork || l.State != nil && l.State.Code == elbtypes.LoadBalancerStateEnumFailed
@@ -89,7 +89,7 @@ func observeLoadBalancerTags(ctx context.Context, o *observation) error {
 			arns = append(arns, aws.ToString(g.TargetGroupArn))
 		}
 	}
-	responses, err := awsapi.Each(ctx, slices.Collect(slices.Chunk(arns, maxTagARNs)), func(ctx context.Context, arns []string) (*elb.DescribeTagsOutput, error) {
+	responses, err := awsapi.MapConcurrently(ctx, slices.Collect(slices.Chunk(arns, maxTagARNs)), func(ctx context.Context, arns []string) (*elb.DescribeTagsOutput, error) {
 		return o.clients.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: arns})
 	})
 	if err != nil {
@@ -133,7 +133,7 @@ func (o *observation) balancerRevision(l elbtypes.LoadBalancer) int64 {
 }
 
 func observeLoadBalancerAttributes(ctx context.Context, o *observation) (err error) {
-	arns := awsapi.Texts(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) *string { return l.LoadBalancerArn })
+	arns := awsapi.MapToStrings(o.ownedLoadBalancers(), func(l elbtypes.LoadBalancer) *string { return l.LoadBalancerArn })
 	o.loadBalancers.attributes, err = fetchByKey(ctx, arns, func(ctx context.Context, arn string) (attributes, error) {
 		out, err := o.clients.ELB.DescribeLoadBalancerAttributes(ctx, &elb.DescribeLoadBalancerAttributesInput{LoadBalancerArn: &arn})
 		if err != nil {

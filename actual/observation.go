@@ -69,7 +69,7 @@ type observation struct {
 	instances          []topology.Instance
 	leftovers          []Leftover
 	retired            []topology.RetiredVolume
-	unmetPrerequisites []Lack
+	unmetPrerequisites []UnmetPrerequisite
 	problems           []error
 }
 

@@ -57,7 +57,7 @@ type Scope struct {
 	// volumes and load balancers. It needs no other field but Cluster and Region.
 	HealthOnly bool
 	// Cache stores the content of launch template versions, which is immutable. It may be zero.
-	Cache durable.SealedCache
+	Cache durable.EncryptedCache
 }
 
 // State is the observed state of a cluster in AWS.
@@ -71,7 +71,7 @@ type State struct {
 	// Leftovers are associated with the cluster, but are not part of the topology.
 	Leftovers []Leftover
 	// Lacking lists the problems that an operator must fix before the manifest can be applied.
-	Lacking []Lack
+	Lacking []UnmetPrerequisite
 	// Facts has the remaining data from AWS's responses.
 	Facts Facts
 }
@@ -97,7 +97,7 @@ type Facts struct {
 	NetworkLoadBalancers int
 	// API is the address of the API load balancer.
 	API APIEndpoint
-	// Marks has the tags in which Quorate records its progress ([topology.IsMark]), by Auto Scaling group or security group.
+	// Marks has the tags in which Quorate records its progress ([topology.IsMarkTag]), by Auto Scaling group or security group.
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
@@ -109,9 +109,9 @@ type Facts struct {
 	Unreadable []topology.Kind
 }
 
-// Lack is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted zone or a
+// UnmetPrerequisite is a prerequisite of the manifest that is not met and that Quorate cannot provide, such as a missing hosted zone or a
 // DNS name that is already in use.
-type Lack struct {
+type UnmetPrerequisite struct {
 	Ref    topology.Ref
 	Reason condition.Condition
 }
@@ -149,7 +149,7 @@ func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 
 // runRound runs the calls of all kinds for one round concurrently.
 func (o *observation) runRound(ctx context.Context, round int) error {
-	_, err := awsapi.Each(ctx, o.selectObservers(), func(ctx context.Context, r kindObserver) (done bool, err error) {
+	_, err := awsapi.MapConcurrently(ctx, o.selectObservers(), func(ctx context.Context, r kindObserver) (done bool, err error) {
 		if round < len(r.calls) && r.calls[round] != nil {
 			err = r.calls[round](ctx, o)
 		}

@@ -228,8 +228,8 @@ func TestSharedResourcesAreFoundByID(t *testing.T) {
 		})
 		var got []topology.Ref
 		for ref, r := range state.Topology.All() {
-			if topology.Owner(r) != topology.Shared {
-				t.Errorf("%s is %s", ref, topology.Owner(r))
+			if topology.OwnershipOf(r) != topology.Shared {
+				t.Errorf("%s is %s", ref, topology.OwnershipOf(r))
 			}
 			if ref.Kind != topology.KindSecurityGroupRule {
 				got = append(got, ref)
@@ -354,7 +354,7 @@ func TestEveryCallThatIAMDeniesIsTold(t *testing.T) {
 			t.Errorf("the error does not say %q: %v", part, err)
 		}
 	}
-	if action, denied := awsapi.Denied(err); !denied || action == "" {
+	if action, denied := awsapi.DeniedAction(err); !denied || action == "" {
 		t.Errorf("the error is not known as a denial: %v", err)
 	}
 }

@@ -41,7 +41,7 @@ func observeOIDCProviders(ctx context.Context, o *observation) error {
 // mayBeClusterIssuer reports whether an issuer URL, without its scheme, is desired or contains the cluster name the way kops
 // writes it: as a path segment, or at the end of the host.
 func (o *observation) mayBeClusterIssuer(issuer string) bool {
-	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool { return topology.InAnyRegion(w) == topology.InAnyRegion(issuer) }) {
+	if slices.ContainsFunc(o.wantedNames(topology.KindOIDCProvider), func(w string) bool { return topology.WithWildcardRegion(w) == topology.WithWildcardRegion(issuer) }) {
 		return true
 	}
 	return slices.ContainsFunc(strings.Split(issuer, "/"), func(part string) bool {

@@ -28,7 +28,7 @@ func observeOrphanedRoleNames(ctx context.Context, o *observation) error {
 		return nil
 	}
 	pages := iam.NewListRolesPaginator(o.clients.IAM, &iam.ListRolesInput{MaxItems: page1000})
-	roles, err := awsapi.All(ctx, pages, func(p *iam.ListRolesOutput) []iamtypes.Role { return p.Roles })
+	roles, err := awsapi.CollectPages(ctx, pages, func(p *iam.ListRolesOutput) []iamtypes.Role { return p.Roles })
 	for _, r := range roles {
 		name := aws.ToString(r.RoleName)
 		if isServiceAccountRole(name, o.scope.Cluster) && !slices.Contains(o.roleNames(), name) {
@@ -46,7 +46,7 @@ func isServiceAccountRole(name, cluster string) bool {
 		return ok
 	}
 	hashStart := strings.LastIndex(owner, "-")
-	return hashStart >= 0 && topology.IsCutName(name) && strings.HasPrefix(cluster, owner[:hashStart])
+	return hashStart >= 0 && topology.IsTruncatedIAMName(name) && strings.HasPrefix(cluster, owner[:hashStart])
 }
 
 func observeOrphanedRoles(ctx context.Context, o *observation) (err error) {

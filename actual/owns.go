@@ -86,5 +86,5 @@ func (o *observation) addLeftover(c candidate, reason string) {
 
 // addUnmetPrerequisite records a problem that an operator must fix before the manifest can be applied.
 func (o *observation) addUnmetPrerequisite(ref topology.Ref, reason condition.Condition) {
-	o.unmetPrerequisites = append(o.unmetPrerequisites, Lack{ref, reason})
+	o.unmetPrerequisites = append(o.unmetPrerequisites, UnmetPrerequisite{ref, reason})
 }

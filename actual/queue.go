@@ -21,7 +21,7 @@ type queueResponses struct {
 
 func observeQueues(ctx context.Context, o *observation) error {
 	out, err := o.clients.SQS.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String(topology.TerminationQueueName(o.scope.Cluster))})
-	if awsapi.NotFound(err) {
+	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
@@ -37,7 +37,7 @@ func observeQueueAttributes(ctx context.Context, o *observation) error {
 	if o.queues.url == "" {
 		return nil
 	}
-	err := awsapi.Together(func() error {
+	err := awsapi.RunConcurrently(func() error {
 		out, err := o.clients.SQS.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &o.queues.url, AttributeNames: []sqstypes.QueueAttributeName{
 			sqstypes.QueueAttributeNameQueueArn, sqstypes.QueueAttributeNameMessageRetentionPeriod, sqstypes.QueueAttributeNamePolicy,
 		}})
@@ -52,7 +52,7 @@ func observeQueueAttributes(ctx context.Context, o *observation) error {
 		}
 		return err
 	})
-	if awsapi.NotFound(err) {
+	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	return err

@@ -13,7 +13,7 @@ import (
 
 func observeRouteTables(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeRouteTablesPaginator(o.clients.EC2, &ec2.DescribeRouteTablesInput{Filters: o.ownershipFilters(), MaxResults: page100})
-	o.routeTables, err = awsapi.All(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
+	o.routeTables, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeRouteTablesOutput) []ec2types.RouteTable { return p.RouteTables })
 	return err
 }
 

@@ -17,9 +17,9 @@ import (
 func (o *observation) scaledGroups() []*string { return o.groupNamesWithTag(topology.TagScaling) }
 
 func observeScalingPolicies(ctx context.Context, o *observation) error {
-	responses, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
+	responses, err := awsapi.MapConcurrently(ctx, o.scaledGroups(), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScalingPolicy, error) {
 		pages := autoscaling.NewDescribePoliciesPaginator(o.clients.AutoScaling, &autoscaling.DescribePoliciesInput{AutoScalingGroupName: group, MaxRecords: page100})
-		return awsapi.All(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
+		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribePoliciesOutput) []asgtypes.ScalingPolicy { return p.ScalingPolicies })
 	}))
 	o.scalingPolicies = slices.Concat(responses...)
 	return err

@@ -14,9 +14,9 @@ import (
 )
 
 func observeScheduledActions(ctx context.Context, o *observation) error {
-	responses, err := awsapi.Each(ctx, o.scaledGroups(), awsapi.IfThere(func(ctx context.Context, group *string) ([]asgtypes.ScheduledUpdateGroupAction, error) {
+	responses, err := awsapi.MapConcurrently(ctx, o.scaledGroups(), awsapi.IgnoreNotFound(func(ctx context.Context, group *string) ([]asgtypes.ScheduledUpdateGroupAction, error) {
 		in := &autoscaling.DescribeScheduledActionsInput{AutoScalingGroupName: group, MaxRecords: page100}
-		return awsapi.All(ctx, autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, in), func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
+		return awsapi.CollectPages(ctx, autoscaling.NewDescribeScheduledActionsPaginator(o.clients.AutoScaling, in), func(p *autoscaling.DescribeScheduledActionsOutput) []asgtypes.ScheduledUpdateGroupAction {
 			return p.ScheduledUpdateGroupActions
 		})
 	}))

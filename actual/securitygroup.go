@@ -15,7 +15,7 @@ import (
 func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
 	o.securityGroups, err = describeAll(o.filterSets(topology.KindSecurityGroup, "group-id"), func(filters []ec2types.Filter) ([]ec2types.SecurityGroup, error) {
 		pages := ec2.NewDescribeSecurityGroupsPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupsInput{Filters: filters, MaxResults: page1000})
-		return awsapi.All(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	}, func(found ec2types.SecurityGroup) *string { return found.GroupId })
 	return err
 }
@@ -40,7 +40,7 @@ func convertSecurityGroups(o *observation) {
 		}
 		network := tags[topology.TagNetwork]
 		delete(tags, topology.TagNetwork)
-		if applied := awsapi.TagOf(g.Tags, topology.TagApplied); applied != "" {
+		if applied := awsapi.TagValue(g.Tags, topology.TagApplied); applied != "" {
 			o.applied[topology.Ref{Kind: topology.KindSecurityGroup, Name: ident.name}] = applied
 		}
 		o.addResource(id, topology.SecurityGroup{Name: ident.name, Description: description, VPC: o.refByID(g.VpcId), Network: network, Tags: tags, Ownership: ident.owner})

@@ -15,14 +15,14 @@ import (
 // observeSecurityGroupRules filters by group rather than by tag, because kops leaves some rules untagged and users add their
 // own.
 func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) {
-	groups := awsapi.Texts(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
+	groups := awsapi.MapToStrings(o.securityGroups, func(g ec2types.SecurityGroup) *string { return g.GroupId })
 	if len(groups) == 0 {
 		return nil
 	}
 	pages := ec2.NewDescribeSecurityGroupRulesPaginator(o.clients.EC2, &ec2.DescribeSecurityGroupRulesInput{
 		Filters: []ec2types.Filter{awsapi.Filter("group-id", groups...)}, MaxResults: page1000,
 	})
-	o.rules, err = awsapi.All(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+	o.rules, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
 		return p.SecurityGroupRules
 	})
 	return err
@@ -51,7 +51,7 @@ func convertSecurityGroupRules(o *observation) {
 		rule.CIDR = o.parseCIDR(id, firstNonEmpty(r.CidrIpv4, r.CidrIpv6))
 		rule.FromPort, rule.ToPort = portRange(rule.Protocol, r)
 		rule.Ownership = topology.Shared
-		if topology.Owner(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // diff finds out who added it
+		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // diff finds out who added it
 			rule.Ownership = topology.Owned
 		}
 		o.addResource(id, rule)

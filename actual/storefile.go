@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// EtcdCreated reports whether etcd-manager has created the etcd cluster whose backup store is at the URL backups.
-func EtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (bool, error) {
+// IsEtcdCreated reports whether etcd-manager has created the etcd cluster whose backup store is at the URL backups.
+func IsEtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (bool, error) {
 	store, err := stores.Open(ctx, backups)
 	if err != nil {
 		return false, err
@@ -26,10 +26,10 @@ func EtcdCreated(ctx context.Context, stores kopsstore.Opener, backups string) (
 	return err == nil, err
 }
 
-// Store returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's
+// ObserveStore returns state with the cluster's files and secrets from the kops state store added. base is the URL of the cluster's
 // folder. It makes two list calls, one stat for each desired file that the lists do not cover, and one read for each file that
 // differs from the desired content. It never reads secrets, and removes the IPsec keys from the Cilium addon after reading it.
-func Store(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
+func ObserveStore(ctx context.Context, stores kopsstore.Opener, base string, want topology.Topology, state State) (State, error) {
 	s := storeObserver{stores: stores, want: want, state: state, found: map[string]kopsstore.Object{}, contents: map[string]string{}}
 	var err error
 	s.clusterStore, err = stores.Open(ctx, base)
@@ -45,7 +45,7 @@ func Store(ctx context.Context, stores kopsstore.Opener, base string, want topol
 	return s.buildState(base)
 }
 
-// A storeObserver is the working state of one call to [Store].
+// A storeObserver is the working state of one call to [ObserveStore].
 type storeObserver struct {
 	stores       kopsstore.Opener
 	clusterStore kopsstore.Store
@@ -61,7 +61,7 @@ type storeObserver struct {
 func (s *storeObserver) listObjects(ctx context.Context) error {
 	type keyRange struct{ prefix, after string }
 	ranges := []keyRange{{kopsstore.AddonsFolder, ""}, {"", kopsstore.AfterBackups}}
-	lists, err := awsapi.Each(ctx, ranges, func(ctx context.Context, r keyRange) ([]kopsstore.Object, error) {
+	lists, err := awsapi.MapConcurrently(ctx, ranges, func(ctx context.Context, r keyRange) ([]kopsstore.Object, error) {
 		return s.clusterStore.Objects(ctx, r.prefix, r.after)
 	})
 	for _, o := range slices.Concat(lists...) {
@@ -83,8 +83,8 @@ func (s *storeObserver) statUnlisted(ctx context.Context) error {
 			paths = append(paths, f.Path)
 		}
 	}
-	objects, err := awsapi.Each(ctx, paths, func(ctx context.Context, path string) (*kopsstore.Object, error) {
-		store, key, err := kopsstore.Place(ctx, s.stores, s.clusterStore, path)
+	objects, err := awsapi.MapConcurrently(ctx, paths, func(ctx context.Context, path string) (*kopsstore.Object, error) {
+		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
 			return nil, err
 		}
@@ -131,7 +131,7 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 		}
 	}
 	texts, err := fetchByKey(ctx, changed, func(ctx context.Context, path string) (string, error) {
-		store, key, err := kopsstore.Place(ctx, s.stores, s.clusterStore, path)
+		store, key, err := kopsstore.ResolvePath(ctx, s.stores, s.clusterStore, path)
 		if err != nil {
 			return "", err
 		}
@@ -152,13 +152,13 @@ func (s *storeObserver) hideIPsecKeys() {
 			continue
 		}
 		keys := topology.NoIPsecKeys
-		channel := s.contents[topology.Channel]
+		channel := s.contents[topology.BootstrapChannel]
 		isSecretNewer := s.found[topology.CiliumPassword].Changed.After(s.found[path].Changed)
 		if isSecretNewer || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
 		s.contents[path] = topology.WithIPsecKeys(addon, addon, keys)
-		s.contents[topology.Channel] = topology.WithIPsecKeys(channel, addon, keys)
+		s.contents[topology.BootstrapChannel] = topology.WithIPsecKeys(channel, addon, keys)
 	}
 }
 
@@ -221,7 +221,7 @@ func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.
 			group.BootFiles = append(group.BootFiles, topology.BootFile{Path: f.Path, Content: text})
 		}
 	}
-	if version := topology.BootVersion(group.BootFiles); version != "" && group.Boots() {
+	if version := topology.BootVersion(group.BootFiles); version != "" && group.HasMatchingBootConfig() {
 		group.KubernetesVersion = version
 	}
 	return group
@@ -240,9 +240,9 @@ func (s *storeObserver) withKubernetesVersions(state State) []topology.Instance 
 	return instances
 }
 
-// ImageFiles returns the state store files in which kops refers to container images, oldest first. others are the already
+// ReadImageFiles returns the state store files in which kops refers to container images, oldest first. others are the already
 // listed objects that sort after the addons folder. It makes one list call, and one read for each file that is not cached.
-func ImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
+func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.Object) ([]topology.BootFile, error) {
 	files, err := store.Objects(ctx, kopsstore.AddonsFolder, "")
 	if err != nil {
 		return nil, err
@@ -253,7 +253,7 @@ func ImageFiles(ctx context.Context, store kopsstore.Store, others []kopsstore.O
 		}
 	}
 	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.Changed.Compare(b.Changed) })
-	return awsapi.Each(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
+	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
 		text, err := store.Read(ctx, o.Key)
 		return topology.BootFile{Path: o.Key, Content: string(text)}, err
 	})

@@ -127,7 +127,7 @@ func TestAStoreThatIsAsWantedCostsTwoLists(t *testing.T) {
 	want := wantedFiles(t, files)
 	var state actual.State
 	spent := w.spent(func() {
-		state = must[actual.State](w)(actual.Store(t.Context(), stores, stateStore, want, withoutFiles(t, want)))
+		state = must[actual.State](w)(actual.ObserveStore(t.Context(), stores, stateStore, want, withoutFiles(t, want)))
 	})
 	if diff := cmp.Diff(map[string]int{"ListObjectsV2": 2, "HeadObject": 2}, spent); diff != "" {
 		t.Errorf("calls (-want +got):\n%s", diff)
@@ -161,7 +161,7 @@ func TestOnlyWhatDiffersIsRead(t *testing.T) {
 	have := wantedFiles(t, files)
 	var state actual.State
 	spent := w.spent(func() {
-		state = must[actual.State](w)(actual.Store(t.Context(), stores, stateStore, want, withoutFiles(t, have)))
+		state = must[actual.State](w)(actual.ObserveStore(t.Context(), stores, stateStore, want, withoutFiles(t, have)))
 	})
 	if spent["GetObject"] != 3 || spent["ListObjectsV2"] != 2 {
 		t.Errorf("calls %v", spent)
@@ -178,7 +178,7 @@ func TestFilesOfAnotherVersionDoNotTellWhatRuns(t *testing.T) {
 	files := storedFiles()
 	have := withoutFiles(t, wantedFiles(t, files))
 	files[bootConfig] = "KubernetesVersion: 1.35.5\n"
-	state := must[actual.State](w)(actual.Store(t.Context(), w.stored(files), stateStore, wantedFiles(t, files), have))
+	state := must[actual.State](w)(actual.ObserveStore(t.Context(), w.stored(files), stateStore, wantedFiles(t, files), have))
 	if group := topology.Of[topology.AutoScalingGroup](state.Topology)[0]; group.KubernetesVersion != "" || state.Instances[0].KubernetesVersion != "" {
 		t.Errorf("the group runs %q, its instance %q", group.KubernetesVersion, state.Instances[0].KubernetesVersion)
 	}
@@ -197,7 +197,7 @@ func TestAStoreWithoutDigestsIsRead(t *testing.T) {
 		}
 	}
 	want := wantedFiles(t, files)
-	state, err := actual.Store(t.Context(), kopsstore.NewBuckets("", nil), "file://"+dir, want, withoutFiles(t, want))
+	state, err := actual.ObserveStore(t.Context(), kopsstore.NewBuckets("", nil), "file://"+dir, want, withoutFiles(t, want))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ func (s *storeObserver) storeSecrets() []topology.Resource {
 		return ok
 	}
 	for _, secret := range topology.Of[topology.StoreSecret](s.want) {
-		if slices.ContainsFunc(secret.Places(), exists) {
+		if slices.ContainsFunc(secret.CandidatePaths(), exists) {
 			found = append(found, secret)
 		}
 	}

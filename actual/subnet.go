@@ -19,7 +19,7 @@ import (
 func observeSubnets(ctx context.Context, o *observation) (err error) {
 	o.subnets, err = describeAll(o.filterSets(topology.KindSubnet, "subnet-id"), func(filters []ec2types.Filter) ([]ec2types.Subnet, error) {
 		pages := ec2.NewDescribeSubnetsPaginator(o.clients.EC2, &ec2.DescribeSubnetsInput{Filters: filters, MaxResults: page1000})
-		return awsapi.All(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
 	}, func(found ec2types.Subnet) *string { return found.SubnetId })
 	return err
 }

@@ -17,7 +17,7 @@ import (
 func convertTags[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
 	tags := topology.Tags(convertAttributes(list, pair))
 	maps.DeleteFunc(tags, func(key, _ string) bool {
-		return strings.HasPrefix(key, topology.TagAWSReserved) || topology.IsMark(key)
+		return strings.HasPrefix(key, topology.TagAWSReserved) || topology.IsMarkTag(key)
 	})
 	return tags
 }

@@ -21,7 +21,7 @@ type targetGroupResponses struct {
 func observeTargetGroups(ctx context.Context, o *observation) (err error) {
 	o.targetGroups.found, err = listOrDescribe(o, ":targetgroup/", func(arns []string) ([]elbtypes.TargetGroup, error) {
 		pages := elb.NewDescribeTargetGroupsPaginator(o.clients.ELB, &elb.DescribeTargetGroupsInput{TargetGroupArns: arns, PageSize: elbPageSize(arns)})
-		return awsapi.All(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
+		return awsapi.CollectPages(ctx, pages, func(p *elb.DescribeTargetGroupsOutput) []elbtypes.TargetGroup { return p.TargetGroups })
 	})
 	return err
 }

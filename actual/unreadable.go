@@ -18,7 +18,7 @@ func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *obse
 				return nil
 			}
 			err := call(ctx, o)
-			if _, denied := awsapi.Denied(err); !denied || !o.mayBeUnreadable(kind) {
+			if _, denied := awsapi.DeniedAction(err); !denied || !o.mayBeUnreadable(kind) {
 				return err
 			}
 			o.denied.Store(kind, true)

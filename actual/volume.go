@@ -18,7 +18,7 @@ import (
 // an etcd volume whose role tag was removed, and the plan would then create a second one.
 func observeVolumes(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeVolumesPaginator(o.clients.EC2, &ec2.DescribeVolumesInput{Filters: o.ownershipFilters(), MaxResults: page1000})
-	o.volumes, err = awsapi.All(ctx, pages, func(p *ec2.DescribeVolumesOutput) []ec2types.Volume { return p.Volumes })
+	o.volumes, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVolumesOutput) []ec2types.Volume { return p.Volumes })
 	return err
 }
 

@@ -20,7 +20,7 @@ type vpcResponses struct {
 func observeVPCs(ctx context.Context, o *observation) (err error) {
 	o.vpcs.found, err = describeAll(o.filterSets(topology.KindVPC, "vpc-id"), func(filters []ec2types.Filter) ([]ec2types.Vpc, error) {
 		pages := ec2.NewDescribeVpcsPaginator(o.clients.EC2, &ec2.DescribeVpcsInput{Filters: filters, MaxResults: page1000})
-		return awsapi.All(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
+		return awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
 	}, func(found ec2types.Vpc) *string { return found.VpcId })
 	return err
 }
@@ -33,7 +33,7 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 			inputs = append(inputs, ec2.DescribeVpcAttributeInput{VpcId: v.VpcId, Attribute: attribute})
 		}
 	}
-	responses, err := awsapi.Each(ctx, inputs, func(ctx context.Context, in ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
+	responses, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, in ec2.DescribeVpcAttributeInput) (*ec2.DescribeVpcAttributeOutput, error) {
 		return o.clients.EC2.DescribeVpcAttribute(ctx, &in)
 	})
 	if err != nil {

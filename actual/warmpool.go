@@ -21,9 +21,9 @@ func observeWarmPools(ctx context.Context, o *observation) (err error) {
 			names = append(names, aws.ToString(g.AutoScalingGroupName))
 		}
 	}
-	o.groups.warmInstances, err = fetchByKey(ctx, names, awsapi.IfThere(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
+	o.groups.warmInstances, err = fetchByKey(ctx, names, awsapi.IgnoreNotFound(func(ctx context.Context, name string) ([]asgtypes.Instance, error) {
 		pages := autoscaling.NewDescribeWarmPoolPaginator(o.clients.AutoScaling, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &name})
-		return awsapi.All(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
+		return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []asgtypes.Instance { return p.Instances })
 	}))
 	return err
 }

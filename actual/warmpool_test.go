@@ -30,16 +30,16 @@ func TestInstancesOfAWarmPoolDoNoWork(t *testing.T) {
 	}
 	warm, serving := 0, 0
 	for _, m := range instances {
-		if m.Group != group.Ref() || m.Template != group.Template || m.Gone() {
+		if m.Group != group.Ref() || m.Template != group.Template || m.IsGone() {
 			t.Errorf("got instance %+v", m)
 		}
-		if m.Warm() {
+		if m.IsInWarmPool() {
 			warm++
 		}
 		if m.InService() {
 			serving++
 		}
-		if m.Warm() == m.InService() {
+		if m.IsInWarmPool() == m.InService() {
 			t.Errorf("instance %s is both or neither: %+v", m.ID, m)
 		}
 	}

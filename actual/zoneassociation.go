@@ -27,7 +27,7 @@ func convertZoneAssociations(o *observation) {
 	for _, network := range o.zone.vpcs {
 		vpc, known := o.resources[o.refByID(network.VPCId)]
 		if known {
-			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.Owner(vpc)})
+			o.addResource(o.zone.id+"/"+aws.ToString(network.VPCId), topology.ZoneAssociation{Zone: o.scope.Zone, VPC: vpc.Ref(), Ownership: topology.OwnershipOf(vpc)})
 		}
 	}
 }

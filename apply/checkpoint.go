@@ -34,7 +34,7 @@ func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesU
 	c.maintenance.Compacted = nil
 	if s := report.Status; s != nil {
 		c.status = new(s.Compact())
-		isUnhealthy := !s.Ready() && s.Reached()
+		isUnhealthy := !s.Ready() && s.HasHealthyMember()
 		if isUnhealthy || in.Maintenance.IsDue(*s) {
 			return nil, errors.New("its control plane is not healthy, or etcd needs maintenance")
 		}
@@ -90,7 +90,7 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	}
 	s := controlplane.Observer{Etcd: w.etcd, Now: w.cfg.Now}.Refresh(ctx, *c.status, nodes, nodesErr).Compact()
 	switch {
-	case s.Ready() != c.status.Ready(), s.Reached() != c.status.Reached():
+	case s.Ready() != c.status.Ready(), s.HasHealthyMember() != c.status.HasHealthyMember():
 		return Report{}, errors.New("the health of the control plane has changed")
 	case s.ClusterID("main") != c.status.ClusterID("main"):
 		return Report{}, errors.New("the cluster ID of etcd has changed")

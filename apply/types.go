@@ -44,5 +44,5 @@ const (
 // ReasonOf converts the error of a step or of a whole reconcile to a condition.
 func ReasonOf(err error) condition.Condition { return step.ReasonOf(err) }
 
-// Code returns the AWS error code of err, such as "UnauthorizedOperation". It returns "" if err did not come from AWS.
-func Code(err error) string { return awsapi.Code(err) }
+// AWSErrorCode returns the AWS error code of err, such as "UnauthorizedOperation". It returns "" if err did not come from AWS.
+func AWSErrorCode(err error) string { return awsapi.Code(err) }

@@ -102,7 +102,7 @@ func (w Watcher) HaltedRemoval(ctx context.Context, confirmations confirm.Scope)
 		return request, false, nil
 	}
 	record, err := w.cfg.Records.Load(ctx)
-	request, halted = record.Removal.Request(confirmations)
+	request, halted = record.Removal.ConfirmationRequest(confirmations)
 	return request, halted, err
 }
 
@@ -131,8 +131,8 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	if status.ReadOnly() {
 		s.Health.Suspend(ctx)
 	}
-	advice := collectAdvice(s.ControlPlane.Judge(ctx, status))
-	advice = append(advice, collectAdvice(repairop.Operation{Scope: s}.JudgeWorkers(ctx, status.Ready()))...)
+	advice := collectAdvice(s.ControlPlane.DecideRepairs(ctx, status))
+	advice = append(advice, collectAdvice(repairop.Operation{Scope: s}.DecideWorkerRepairs(ctx, status.Ready()))...)
 	if s.Health.IsTracking() && len(advice) == 0 && status.Ready() {
 		for _, wait := range s.Health.Waits() {
 			// GroupShort is reported separately, and Validating is not a fault.
@@ -151,16 +151,16 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 
 // collectAdvice returns the advice of the repair decisions that are worth reporting, by the same rules as a real run. It
 // clears the time span of a problem that is not recorded on its group yet, because its start is unknown.
-func collectAdvice(decisions iter.Seq[controlplane.Judgement]) []repair.Advice {
+func collectAdvice(decisions iter.Seq[controlplane.RepairDecision]) []repair.Advice {
 	var all []repair.Advice
 	for decision := range decisions {
 		if decision.Err != nil {
 			decision.Advice.Reason = decision.Advice.Reason.Suffix(": " + ReasonOf(decision.Err).String())
 		}
-		if decision.Advice.Verb == repair.Notice {
-			decision.Advice.Reason = decision.Advice.Reason.Lasting(time.Time{}, time.Time{})
+		if decision.Advice.Verb == repair.RecordUnhealthy {
+			decision.Advice.Reason = decision.Advice.Reason.WithPeriod(time.Time{}, time.Time{})
 		}
-		if !decision.Advice.Nothing() && decision.Advice.Verb != repair.Forget {
+		if !decision.Advice.IsEmpty() && decision.Advice.Verb != repair.ClearMarks {
 			all = append(all, decision.Advice)
 		}
 	}

@@ -5,9 +5,9 @@ import "slices"
 // unobservableCodes say only that something could not be observed.
 var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdMemberUnknown, HealthUnknown, KubernetesSilent, LeaseUnreadable}
 
-// Unseen reports whether the condition says only that something could not be observed. That counts as neither healthy
+// IsUnobservable reports whether the condition says only that something could not be observed. That counts as neither healthy
 // nor unhealthy.
-func (c Condition) Unseen() bool { return slices.Contains(unobservableCodes, c.Code) }
+func (c Condition) IsUnobservable() bool { return slices.Contains(unobservableCodes, c.Code) }
 
 // usuallyTransientCodes have a remedy for a person, but normally end by themselves. If a person is needed after all, the
 // cluster's health or another condition says so.
@@ -15,7 +15,7 @@ var usuallyTransientCodes = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed,
 
 // NeedsPerson reports whether the condition lasts until a person acts.
 func (c Condition) NeedsPerson() bool {
-	return c.Who.Person() && !c.Unseen() && !slices.Contains(usuallyTransientCodes, c.Code)
+	return c.Who.Person() && !c.IsUnobservable() && !slices.Contains(usuallyTransientCodes, c.Code)
 }
 
 // checkOnlyRemedyCodes have no remedy other than to run quorate check.

@@ -138,26 +138,26 @@ func (c Condition) Suffix(text string) Condition {
 	return c
 }
 
-// On returns a copy whose About field names the given resource or instance group.
-func (c Condition) On(about fmt.Stringer) Condition {
+// WithSubject returns a copy whose About field names the given resource or instance group.
+func (c Condition) WithSubject(about fmt.Stringer) Condition {
 	c.About = about.String()
 	return c
 }
 
-// By returns a copy with the given actor instead of the code's default.
-func (c Condition) By(who Actor) Condition {
+// WithActor returns a copy with the given actor instead of the code's default.
+func (c Condition) WithActor(who Actor) Condition {
 	c.Who = who
 	return c
 }
 
-// Begun returns a copy with the time when the condition began.
-func (c Condition) Begun(since time.Time) Condition {
+// WithSince returns a copy with the time when the condition began.
+func (c Condition) WithSince(since time.Time) Condition {
 	c.Since = since
 	return c
 }
 
-// Lasting returns a copy with the time when the condition began, and the time when Quorate takes its next step.
-func (c Condition) Lasting(since, until time.Time) Condition {
+// WithPeriod returns a copy with the time when the condition began, and the time when Quorate takes its next step.
+func (c Condition) WithPeriod(since, until time.Time) Condition {
 	c.Since = since
 	c.Until = until
 	return c

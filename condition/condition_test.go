@@ -129,7 +129,7 @@ func TestADecodedConditionKeepsItsSentences(t *testing.T) {
 
 func TestAConditionKeepsItsParameters(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	c := Of(PaceWaits, "working", 2, "desired", 3, "missing", 0).Begun(noon)
+	c := Of(PaceWaits, "working", 2, "desired", 3, "missing", 0).WithSince(noon)
 	if later := Of(PaceWaits, "working", 3, "desired", 3, "missing", 0); !c.Same(later) || c.Same(Of(Paused, "why", "so")) {
 		t.Error("another number is another reason, or another code is not")
 	}

@@ -103,7 +103,7 @@ func TestObjectsOfKubernetesBelongToTheClusterBesideThem(t *testing.T) {
 func TestAClusterWithoutConfigBaseIsKeptWhereItsOperatorSays(t *testing.T) {
 	good := string(readFile(t, "testdata/clusters/private.yaml"))
 	bare := []File{{"k.yaml", []byte(strings.Replace(good, "  configBase: s3://state.example.com/k.example.com\n", "", 1))}}
-	clusters, problems := BuildIn("s3://state.example.com/", bare, nil)
+	clusters, problems := BuildWithStore("s3://state.example.com/", bare, nil)
 	if len(clusters) != 1 {
 		t.Fatal(listProblems(problems))
 	}

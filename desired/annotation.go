@@ -273,7 +273,7 @@ func correctMisspeltPrefix(name string, known map[string]annotation) (corrected 
 	domain, rest, _ := strings.Cut(name, "/")
 	label, _, _ := strings.Cut(domain, ".")
 	_, exists := known[rest]
-	_, isSimilar := kopsspec.Nearest(label, slices.Values([]string{"quorate"}))
+	_, isSimilar := kopsspec.SuggestName(label, slices.Values([]string{"quorate"}))
 	return annotationPrefix + rest, exists && isSimilar && strings.HasPrefix(strings.ToLower(label), "q")
 }
 
@@ -288,7 +288,7 @@ func unknownAnnotationMessage(name string, known map[string]annotation) string {
 	if _, isClusterAnnotation := clusterAnnotations[name]; isClusterAnnotation {
 		return "it belongs on the Cluster; move it there"
 	}
-	if suggestion, ok := kopsspec.Nearest(name, maps.Keys(known)); ok {
+	if suggestion, ok := kopsspec.SuggestName(name, maps.Keys(known)); ok {
 		return "there is no such annotation; did you mean " + annotationPrefix + suggestion + "?"
 	}
 	names := slices.Sorted(maps.Keys(known))

@@ -43,7 +43,7 @@ type Cluster struct {
 	SecretsDigest string
 	// FollowedImages lists the AMIs of the groups with quorate.dev/follow-image; see [Cluster.WithImages].
 	FollowedImages string
-	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.At] has overridden it.
+	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
 	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of
 	// quorate.dev/upgrade-steps, and a plan adds the missing ones. ReviewedSteps are the steps that the plan of a pull request
@@ -53,7 +53,7 @@ type Cluster struct {
 	Policy Policy
 	// Rolling has the rolling update settings of each Auto Scaling group.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Topology has the desired AWS resources. It is empty until kops has rendered the cluster; see [Cluster.Want].
+	// Topology has the desired AWS resources. It is empty until kops has rendered the cluster; see [Cluster.WithTopology].
 	Topology topology.Topology
 	// ConfigBase is the URL of the cluster's folder in its state store.
 	ConfigBase string
@@ -83,9 +83,9 @@ func (c Cluster) DiscoveryStore() string {
 	return c.manifest.Spec.ServiceAccountIssuerDiscovery.DiscoveryStore
 }
 
-// Elsewhere returns the URLs of spec.keyStore and spec.secretStore if they differ from their defaults below configBase. The
+// CustomStores returns the URLs of spec.keyStore and spec.secretStore if they differ from their defaults below configBase. The
 // keys are the default folder names: "pki" and "secrets".
-func (c Cluster) Elsewhere() map[string]string {
+func (c Cluster) CustomStores() map[string]string {
 	stores := map[string]string{}
 	for name, url := range map[string]string{"pki": c.manifest.Spec.KeyStore, "secrets": c.manifest.Spec.SecretStore} {
 		if url = strings.TrimRight(url, "/"); url != "" && url != strings.TrimRight(c.ConfigBase, "/")+"/"+name {
@@ -101,7 +101,7 @@ func (c Cluster) Images() (names []string) {
 		names = append(names, t.Image)
 	}
 	for _, g := range c.manifest.groups {
-		if g.Karpenter() {
+		if g.UsesKarpenter() {
 			names = append(names, g.Spec.Image)
 		}
 	}
@@ -109,24 +109,24 @@ func (c Cluster) Images() (names []string) {
 	return slices.Compact(names)
 }
 
-// A Judge validates a cluster by rules outside this package, usually by running kops. It returns the cluster, to which it may
+// A ValidateFunc validates a cluster by rules outside this package, usually by running kops. It returns the cluster, to which it may
 // add, and any problems. hasErrors is true if the cluster has already failed validation.
-type Judge func(c Cluster, hasErrors bool) (Cluster, []Problem)
+type ValidateFunc func(c Cluster, hasErrors bool) (Cluster, []Problem)
 
 // Build reads the manifests of any number of clusters. It returns the clusters that have no error, sorted by name, and the
 // problems of all files, in the order of [kopsspec.SortProblems]. A warning does not exclude a cluster.
-func Build(files []File) ([]Cluster, []Problem) { return BuildIn("", files, nil) }
+func Build(files []File) ([]Cluster, []Problem) { return BuildWithStore("", files, nil) }
 
-// BuildIn is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not nil,
+// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not nil,
 // its problems are returned too, except at positions that already have an error. judge is not called for a cluster that is
 // unsafe for kops to read, such as one that names a local path.
-func BuildIn(store string, files []File, judge Judge) ([]Cluster, []Problem) {
+func BuildWithStore(store string, files []File, judge ValidateFunc) ([]Cluster, []Problem) {
 	return BuildChecked(store, files, nil, judge)
 }
 
-// BuildChecked is like [BuildIn], and also reports fields that kops does not know or that have the wrong type. If schemaOf is
+// BuildChecked is like [BuildWithStore], and also reports fields that kops does not know or that have the wrong type. If schemaOf is
 // nil, it skips that check.
-func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge Judge) ([]Cluster, []Problem) {
+func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge ValidateFunc) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
 	for _, m := range assembleManifests(store, files, schemaOf, &r) {
@@ -233,9 +233,9 @@ func (r *report) add(ps ...Problem) { r.problems = append(r.problems, ps...) }
 
 func isError(p Problem) bool { return p.Severity == Error }
 
-// Brief summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns the zero
+// SummarizeProblems summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns the zero
 // value if there are none. The short form omits the YAML path if there is a line number.
-func Brief(problems []Problem) condition.Long {
+func SummarizeProblems(problems []Problem) condition.Long {
 	if len(problems) == 0 {
 		return condition.Long{}
 	}

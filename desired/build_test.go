@@ -132,7 +132,7 @@ func TestAJudgeIsHeardBesideTheRulesAndNotTwiceInOnePlace(t *testing.T) {
 		}
 		return c, []Problem{c.Problem("nodes", "spec.maxSize", "it is below minSize"), c.Problem("", "spec.kubernetesVersion", "it is none"), c.Problem("", "spec.sshAccess", "it is odd")}
 	}
-	clusters, problems := BuildIn("", []File{{"k.yaml", []byte(bad)}}, judge)
+	clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(bad)}}, judge)
 	var paths []string
 	for _, p := range problems {
 		paths = append(paths, p.Path)
@@ -140,7 +140,7 @@ func TestAJudgeIsHeardBesideTheRulesAndNotTwiceInOnePlace(t *testing.T) {
 	if diff := cmp.Diff([]string{"spec.kubernetesVersion", "spec.sshAccess", "spec.maxSize"}, paths); diff != "" || len(clusters) > 0 {
 		t.Errorf("%d clusters, and problems (-want +got):\n%s", len(clusters), diff)
 	}
-	if clusters, problems := BuildIn("", []File{{"k.yaml", []byte(good)}}, judge); len(clusters) != 1 || len(problems) > 0 {
+	if clusters, problems := BuildWithStore("", []File{{"k.yaml", []byte(good)}}, judge); len(clusters) != 1 || len(problems) > 0 {
 		t.Errorf("%d clusters of a good manifest, and problems:\n%s", len(clusters), listProblems(problems))
 	}
 }

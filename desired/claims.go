@@ -168,10 +168,10 @@ func (l *claimList) addFields(kind string, spec map[string]any, group, pattern s
 func (l *claimList) addTags(labels map[string]string, group string) {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		if name, is := strings.CutPrefix(key, topology.OwnershipTag("")); is && labels[key] == string(topology.Owned) {
-			l.add(claimName, name, group, kopsspec.Join("spec.cloudLabels", key))
+			l.add(claimName, name, group, kopsspec.JoinYAMLPath("spec.cloudLabels", key))
 		}
 	}
-	l.add(claimName, labels[topology.TagCluster], group, kopsspec.Join("spec.cloudLabels", topology.TagCluster))
+	l.add(claimName, labels[topology.TagCluster], group, kopsspec.JoinYAMLPath("spec.cloudLabels", topology.TagCluster))
 }
 
 // collectClaims returns the claims of the manifests. It omits resources that are tagged with their cluster on AWS, because

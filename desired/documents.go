@@ -11,7 +11,7 @@ import (
 )
 
 // Documents returns the manifests as input for kops, one JSON text per document. spec.kubernetesVersion is replaced by
-// c.KubernetesVersion; see [Cluster.At].
+// c.KubernetesVersion; see [Cluster.WithKubernetesVersion].
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {
@@ -50,7 +50,7 @@ func (c Cluster) Problem(group, path, message string) Problem {
 	if group != "" {
 		source = c.manifest.findGroup(group).Source
 	}
-	return source.Problem(Error, source.Find(cmp.Or(path, source.Quoted(message))), message)
+	return source.Problem(Error, source.TranslateKopsPath(cmp.Or(path, source.FindQuotedPath(message))), message)
 }
 
 // marshalDocument returns a kops document as JSON, which is also valid YAML. It omits Quorate's annotations, so that changing

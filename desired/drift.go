@@ -87,7 +87,7 @@ func parseDrift(value string) (modes map[string]DriftMode, problem string) {
 // all known values.
 func unknownValueMessage(noun, value string, known []string) string {
 	text := fmt.Sprintf("%q is not a %s", value, noun)
-	if suggestion, ok := kopsspec.Nearest(value, slices.Values(known)); ok {
+	if suggestion, ok := kopsspec.SuggestName(value, slices.Values(known)); ok {
 		return text + "; did you mean " + suggestion + "?"
 	}
 	return text + "; use one of " + strings.Join(known, ", ")

@@ -18,8 +18,8 @@ func FuzzBuild(f *testing.F) {
 		f.Add(archive.Files[0].Data)
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		BuildIn("", []File{{"fuzz.yaml", data}}, func(c Cluster, _ bool) (Cluster, []Problem) {
-			c.Sketch("123456789012")
+		BuildWithStore("", []File{{"fuzz.yaml", data}}, func(c Cluster, _ bool) (Cluster, []Problem) {
+			c.SketchRequest("123456789012")
 			return c, nil
 		})
 	})

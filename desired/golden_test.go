@@ -103,7 +103,7 @@ func each(clusters []Cluster, describe func(*strings.Builder, Cluster)) string {
 
 func listRefs(b *strings.Builder, c Cluster) {
 	for ref, r := range c.Topology.All() {
-		fmt.Fprintf(b, "%s %s\n", ref, topology.Owner(r))
+		fmt.Fprintf(b, "%s %s\n", ref, topology.OwnershipOf(r))
 	}
 }
 
@@ -190,7 +190,7 @@ func describe(b *strings.Builder, c Cluster) {
 			}
 		}
 		if _, ok := r.(topology.SecurityGroupRule); ok {
-			fields = map[string]any{"name": topology.Labels(r)[topology.TagName]}
+			fields = map[string]any{"name": topology.TagsOf(r)[topology.TagName]}
 		}
 		for _, name := range slices.Sorted(maps.Keys(fields)) {
 			describeField(b, name, fields[name])

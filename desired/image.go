@@ -67,7 +67,7 @@ type PinnedImage struct {
 	Image string
 }
 
-// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.Want]. It also
+// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology]. It also
 // sets FollowedImages.
 func (c Cluster) WithImages(images []PinnedImage) Cluster {
 	c.manifest.images = map[string]PinnedImage{}
@@ -103,11 +103,11 @@ func imageRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		message := ""
 		switch {
-		case g.Spec.Image == "" && g.Karpenter():
+		case g.Spec.Image == "" && g.UsesKarpenter():
 			r.errorf(g.Source, "spec.image", "group %s names no image, so Karpenter would replace its nodes without a commit whenever kops's default changes; set spec.image", g.Name())
 		case g.Spec.Image == "":
 			message = "names no image, so it gets kops's current default (shown in the plan) and keeps it; set spec.image to change it"
-		case g.Karpenter() && IsFloatingImage(g.Spec.Image):
+		case g.UsesKarpenter() && IsFloatingImage(g.Spec.Image):
 			message = "is Karpenter's, which resolves this name itself and replaces the nodes without a commit when a newer image appears; write an AMI id to pin it"
 		}
 		if message != "" {

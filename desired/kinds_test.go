@@ -79,7 +79,7 @@ func TestQueuePolicyLetsEventBridgeSend(t *testing.T) {
 	const want = `{"Statement":[{"Action":"sqs:SendMessage","Effect":"Allow",` +
 		`"Principal":{"Service":["events.amazonaws.com","sqs.amazonaws.com"]},` +
 		`"Resource":"arn:aws:sqs:eu-west-1:123456789012:k-example-com-nth"}],"Version":"2012-10-17"}`
-	if diff := cmp.Diff(want, queue.PolicyIn("123456789012")); diff != "" {
+	if diff := cmp.Diff(want, queue.PolicyForAccount("123456789012")); diff != "" {
 		t.Error(diff)
 	}
 }

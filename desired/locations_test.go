@@ -17,7 +17,7 @@ func buildWithJudge(t *testing.T, c ruleCase) (problems []Problem, reachedKops b
 		}
 		text = strings.ReplaceAll(text, e.old, e.new)
 	}
-	_, problems = BuildIn("", []File{{"k.yaml", []byte(text)}}, func(c Cluster, _ bool) (Cluster, []Problem) {
+	_, problems = BuildWithStore("", []File{{"k.yaml", []byte(text)}}, func(c Cluster, _ bool) (Cluster, []Problem) {
 		reachedKops = true
 		return c, nil
 	})

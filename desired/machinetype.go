@@ -55,13 +55,13 @@ func firstListedType(g kopsspec.InstanceGroup) (instancetype.Type, bool) {
 // types, it guesses from their names.
 func architectureOf(g kopsspec.InstanceGroup) string {
 	t, listed := firstListedType(g)
-	if t.Runs("arm64") || !listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString) {
+	if t.SupportsArchitecture("arm64") || !listed && slices.ContainsFunc(machineTypes(g), gravitonName.MatchString) {
 		return "arm64"
 	}
 	return "x86_64"
 }
 
-// placeholderTypes makes up a description of each unlisted instance type for [Cluster.Sketch], so that kops accepts it. The
+// placeholderTypes makes up a description of each unlisted instance type for [Cluster.SketchRequest], so that kops accepts it. The
 // description copies a listed type of the same group, and supports every architecture.
 func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	types := map[string]instancetype.Type{}
@@ -105,7 +105,7 @@ func suggestType(name string) string {
 	for t := range instancetype.All() {
 		listed = append(listed, t.Name)
 	}
-	if nearest, ok := kopsspec.Nearest(name, slices.Values(listed)); ok {
+	if nearest, ok := kopsspec.SuggestName(name, slices.Values(listed)); ok {
 		return `did you mean "` + nearest + `"?`
 	}
 	return ""

@@ -36,12 +36,12 @@ const (
 // kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
 var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
 
-// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.Want] checks
+// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.WithTopology] checks
 // the number of tags, because that includes the tags that kops adds.
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if kopsTagKey.MatchString(key) {
-			r.errorf(m.Source, kopsspec.Join("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
+			r.errorf(m.Source, kopsspec.JoinYAMLPath("spec.cloudLabels", key), "kops writes the tag %s itself; remove it from cloudLabels", key)
 		}
 	}
 	checkTags(r, m.Source, m.Spec.CloudLabels)
@@ -53,7 +53,7 @@ func tagRule(m manifest, r *report) {
 // checkTags reports tags that use the reserved prefix aws:, or that are too long.
 func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 	for key, value := range labels {
-		switch path := kopsspec.Join("spec.cloudLabels", key); {
+		switch path := kopsspec.JoinYAMLPath("spec.cloudLabels", key); {
 		case strings.HasPrefix(strings.ToLower(key), "aws:"):
 			r.errorf(s, path, "AWS reserves keys that begin with aws:; choose another one")
 		case utf8.RuneCountInString(key) > maxTagKey || utf8.RuneCountInString(value) > maxTagValue:
@@ -67,7 +67,7 @@ func checkTags(r *report, s kopsspec.Source, labels map[string]string) {
 func iamPolicyRule(m manifest, r *report) {
 	texts := map[string]string{}
 	for role, text := range m.Spec.AdditionalPolicies {
-		texts[kopsspec.Join("spec.additionalPolicies", role)] = text
+		texts[kopsspec.JoinYAMLPath("spec.additionalPolicies", role)] = text
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
 		texts[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.inlinePolicy"] = e.AWS.InlinePolicy
@@ -152,7 +152,7 @@ func arnRule(m manifest, r *report) {
 	checkARN(r, m, m.Source, "spec.iam.permissionsBoundary", m.Spec.IAM.PermissionsBoundary, iamPolicy)
 	policies := map[string][]string{}
 	for role, arns := range m.Spec.ExternalPolicies {
-		policies[kopsspec.Join("spec.externalPolicies", role)] = arns
+		policies[kopsspec.JoinYAMLPath("spec.externalPolicies", role)] = arns
 	}
 	for i, e := range m.Spec.IAM.ServiceAccountExternalPermissions {
 		policies[itemPath("spec.iam.serviceAccountExternalPermissions", i)+".aws.policyARNs"] = e.AWS.PolicyARNs
@@ -282,7 +282,7 @@ func deviceRule(m manifest, r *report) {
 // mixedInstancesRule checks maxPrice and mixedInstancesPolicy against the limits of Auto Scaling groups. It skips Karpenter
 // groups, which have no Auto Scaling group.
 func mixedInstancesRule(m manifest, r *report) {
-	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.Karpenter) {
+	for _, g := range slices.DeleteFunc(slices.Clone(m.groups), kopsspec.InstanceGroup.UsesKarpenter) {
 		if price, err := strconv.ParseFloat(cmp.Or(g.Spec.MaxPrice, "1"), 64); err != nil || price <= 0 {
 			r.errorf(g.Source, "spec.maxPrice", "%q is not a price; write US dollars per hour, such as \"0.10\"", g.Spec.MaxPrice)
 		}

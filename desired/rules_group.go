@@ -38,7 +38,7 @@ func groupNameRule(m manifest, r *report) {
 			r.errorf(g.Source, "metadata.name", "%q cannot name a launch template and its nodes; use letters and digits, and -, _ or . between them", g.Name())
 		case isDuplicate:
 			r.errorf(g.Source, "metadata.name", "group %s is already described at %s:%d; rename one of them", g.Name(), at.File, at.Line)
-		case len(template) > maxTemplateName && !g.Karpenter():
+		case len(template) > maxTemplateName && !g.UsesKarpenter():
 			r.errorf(g.Source, "metadata.name", "the launch template of group %s would be named %s, which is %d characters, and EC2 takes %d; shorten the name of the group", g.Name(), template, len(template), maxTemplateName)
 		}
 		first[g.Name()] = cmp.Or(at, g.Source.At("metadata.name"))
@@ -92,7 +92,7 @@ func usesSpotInstances(g kopsspec.InstanceGroup) bool {
 // karpenterRule warns about a Karpenter group in a cluster that does not enable Karpenter.
 func karpenterRule(m manifest, r *report) {
 	for _, g := range m.groups {
-		if g.Karpenter() && g.Role() == kopsspec.Node && !m.Spec.Karpenter.Enabled { // kops refuses it for other roles
+		if g.UsesKarpenter() && g.Role() == kopsspec.Node && !m.Spec.Karpenter.Enabled { // kops refuses it for other roles
 			r.warnf(g.Source, "spec.manager", "Karpenter is off, so group %s gets no instances; write karpenter: {enabled: true} in the cluster", g.Name())
 		}
 	}
@@ -110,7 +110,7 @@ func labelRule(m manifest, r *report) {
 	for _, g := range m.groups {
 		for key, value := range g.Spec.NodeLabels {
 			if !labelKey.MatchString(key) || !labelValue.MatchString(value) {
-				r.errorf(g.Source, kopsspec.Join("spec.nodeLabels", key), "%q: %q is not a valid label, and the kubelet would not start; key and value are %s, and the key may have a DNS name and a slash as prefix", key, value, syntax)
+				r.errorf(g.Source, kopsspec.JoinYAMLPath("spec.nodeLabels", key), "%q: %q is not a valid label, and the kubelet would not start; key and value are %s, and the key may have a DNS name and a slash as prefix", key, value, syntax)
 			}
 		}
 		for i, taint := range g.Spec.Taints {

@@ -14,7 +14,7 @@ func scalingRoleRule(m manifest, r *report) {
 			switch _, isSet := g.Metadata.Annotations[annotationPrefix+name]; {
 			case isSet && g.Role() == kopsspec.ControlPlane:
 				r.errorf(g.Source, annotationPath(name), "control-plane instances run etcd members, so they must not be scaled by load or on a schedule; remove the annotation")
-			case isSet && g.Karpenter():
+			case isSet && g.UsesKarpenter():
 				r.errorf(g.Source, annotationPath(name), "Karpenter scales this group, which has no Auto Scaling group; remove the annotation")
 			}
 		}

@@ -383,7 +383,7 @@ func TestRulesHaveNamesOfTheirOwn(t *testing.T) {
 func TestASyntaxErrorIsToldBeforeWhatFollowsFromIt(t *testing.T) {
 	const cluster = "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: a.example.com}\n"
 	_, problems := Build([]File{{Name: "cluster.yaml", Data: []byte(cluster)}, {Name: "groups.yaml", Data: []byte("kind: [")}})
-	if got := Brief(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
+	if got := SummarizeProblems(problems).Whole; len(problems) < 2 || !strings.Contains(got, "not valid YAML") {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }

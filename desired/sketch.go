@@ -17,10 +17,10 @@ import (
 // range for benchmarks.
 const fallbackNetworkCIDR = "198.18.0.0/15"
 
-// Sketch returns a request that renders the cluster with kops without access to AWS. It assumes that everything the manifest
+// SketchRequest returns a request that renders the cluster with kops without access to AWS. It assumes that everything the manifest
 // refers to by ID exists, and uses placeholders for values that only AWS knows. account is the AWS account ID, which manifests
 // do not contain.
-func (c Cluster) Sketch(account string) rendering.Request {
+func (c Cluster) SketchRequest(account string) rendering.Request {
 	m := c.manifest
 	r := rendering.Request{
 		Sketch: true, Manifests: c.Documents(), StateStore: c.StateStore(),
@@ -37,7 +37,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 	}
 	if m.publishesDNS() {
 		zone := m.hostedZone()
-		r.HostedZone = rendering.HostedZone{ID: topology.UnknownZone, Name: m.Name(), Private: zone.Private}
+		r.HostedZone = rendering.HostedZone{ID: topology.ZoneIDPlaceholder, Name: m.Name(), Private: zone.Private}
 		if zone.IsID() {
 			r.HostedZone.ID = zone.Name
 		}
@@ -51,7 +51,7 @@ func (c Cluster) Sketch(account string) rendering.Request {
 			continue
 		}
 		if _, listed := firstListedType(g); listed || r.Images[g.Spec.Image].ID == "" {
-			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.UsualDevice, Architecture: m.guessArchitecture(g)}
+			r.Images[g.Spec.Image] = rendering.Image{ID: g.Spec.Image, RootDevice: rendering.DefaultRootDevice, Architecture: m.guessArchitecture(g)}
 		}
 	}
 	return r
@@ -118,7 +118,7 @@ func (m manifest) placeholderNetwork() string {
 
 var ipv4Range = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}/\d{1,2}\b`)
 
-// HidePlaceholders replaces the address ranges that [Cluster.Sketch] makes up, and those that kops derives from them, in
+// HidePlaceholders replaces the address ranges that [Cluster.SketchRequest] makes up, and those that kops derives from them, in
 // a text that was rendered from a sketch.
 func (c Cluster) HidePlaceholders(text string) string {
 	m := c.manifest

@@ -14,11 +14,11 @@ var kops = rendering.New(rendertest.Config())
 func asked(t testing.TB, c Cluster) Cluster {
 	t.Helper()
 	testprocess.Kops(t)
-	made, err := kops.Render(t.Context(), "", c.Sketch("123456789012"))
+	made, err := kops.Render(t.Context(), "", c.SketchRequest("123456789012"))
 	if err != nil || len(made.Problems) > 0 {
 		t.Fatalf("kops does not take it: %v %v", err, made.Problems)
 	}
-	c, err = c.Want(made.Topology)
+	c, err = c.WithTopology(made.Topology)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,14 +36,14 @@ func stopRule(m manifest, r *report) {
 	}
 	for _, g := range m.groups {
 		isNode := g.Role() == kopsspec.Node || g.Role() == kopsspec.APIServer
-		if isNode && !g.Karpenter() && intOrDefault(g.Spec.MinSize, 1) != 0 {
+		if isNode && !g.UsesKarpenter() && intOrDefault(g.Spec.MinSize, 1) != 0 {
 			r.errorf(g.Source, "spec.minSize", "the control plane is at zero, and group %s cannot run without it; write minSize: 0 and maxSize: 0", g.Name())
 		}
 	}
 }
 
-// StopsWithoutConsent reports whether the files have a cluster whose control plane is at zero, and that lacks [AllowDowntime].
-func StopsWithoutConsent(files []File) bool {
+// StopsWithoutAllowDowntime reports whether the files have a cluster whose control plane is at zero, and that lacks [AllowDowntime].
+func StopsWithoutAllowDowntime(files []File) bool {
 	return slices.ContainsFunc(assembleManifests("", files, nil, &report{}), func(m manifest) bool {
 		return m.isStopped() && slices.ContainsFunc(m.controlPlaneGroups(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })
 	})

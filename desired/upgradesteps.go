@@ -17,14 +17,14 @@ const upgradeStepVersions = "upgrade-steps"
 // of spec.kubernetesVersion.
 func (m manifest) upgradeSteps() map[int]string {
 	upgradeSteps, _ := parseUpgradeSteps(m.Metadata.Annotations[annotationPrefix+upgradeStepVersions])
-	wanted, _ := topology.Minor(m.Spec.KubernetesVersion)
+	wanted, _ := topology.MinorVersion(m.Spec.KubernetesVersion)
 	maps.DeleteFunc(upgradeSteps, func(minor int, _ string) bool { return minor >= wanted })
 	return upgradeSteps
 }
 
 func validateUpgradeSteps(m manifest, value string) string {
 	upgradeSteps, problem := parseUpgradeSteps(value)
-	targetMinor, known := topology.Minor(m.Spec.KubernetesVersion)
+	targetMinor, known := topology.MinorVersion(m.Spec.KubernetesVersion)
 	for _, minor := range slices.Sorted(maps.Keys(upgradeSteps)) {
 		if known && minor >= targetMinor {
 			return fmt.Sprintf("%s is not on the way to %s; write versions of older minor versions only", upgradeSteps[minor], m.Spec.KubernetesVersion)
@@ -39,7 +39,7 @@ func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem strin
 	upgradeSteps = map[int]string{}
 	for text := range strings.SplitSeq(value, ",") {
 		text = strings.TrimSpace(text)
-		minor, ok := topology.Minor(text)
+		minor, ok := topology.MinorVersion(text)
 		if !ok || !kubernetesVersionSyntax.MatchString(text) {
 			return upgradeSteps, strconv.Quote(text) + ` is not a Kubernetes version; write such as "1.32.9,1.33.5"`
 		}
@@ -51,9 +51,9 @@ func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem strin
 	return upgradeSteps, ""
 }
 
-// At returns a copy of the cluster with another Kubernetes version. Its Topology only changes once kops renders it again. If
+// WithKubernetesVersion returns a copy of the cluster with another Kubernetes version. Its Topology only changes once kops renders it again. If
 // the version is malformed, At returns problems and the cluster must not be used.
-func (c Cluster) At(version string) (Cluster, []Problem) {
+func (c Cluster) WithKubernetesVersion(version string) (Cluster, []Problem) {
 	m := c.manifest
 	m.Spec.KubernetesVersion = version
 	var r report

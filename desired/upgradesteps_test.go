@@ -23,7 +23,7 @@ func TestTheManifestNamesTheVersionsOnTheWay(t *testing.T) {
 // At an upgrade step everything is as if the manifest said that version, but for what the manifest is.
 func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
 	c := buildOne(t, edit{"  name: k.example.com\n", stepsWritten})
-	at, problems := c.At("v1.33.5")
+	at, problems := c.WithKubernetesVersion("v1.33.5")
 	if len(problems) > 0 {
 		t.Fatal(listProblems(problems))
 	}
@@ -41,7 +41,7 @@ func TestAnUpgradeStepIsTheManifestAtAnotherVersion(t *testing.T) {
 }
 
 func TestAnUnknownUpgradeStepIsNoCluster(t *testing.T) {
-	if _, problems := buildOne(t).At("latest"); len(problems) == 0 || !strings.Contains(problems[0].Message, "is not a Kubernetes version") {
+	if _, problems := buildOne(t).WithKubernetesVersion("latest"); len(problems) == 0 || !strings.Contains(problems[0].Message, "is not a Kubernetes version") {
 		t.Errorf("got %v", problems)
 	}
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Want returns the cluster with its Topology set. The topology has the resources that kops rendered, plus those that Quorate
+// WithTopology returns the cluster with its Topology set. The topology has the resources that kops rendered, plus those that Quorate
 // adds: the DNS records and zone associations that kops creates as a side effect, alarms, scaling policies and scheduled
 // actions. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
-func (c Cluster) Want(rendered topology.Topology) (Cluster, error) {
+func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
 	for _, r := range rendered.All() {
-		if n := len(topology.Labels(r)); n > maxTags {
+		if n := len(topology.TagsOf(r)); n > maxTags {
 			return c, fmt.Errorf("%s would have %d tags, and AWS takes %d; remove some of cloudLabels or nodeLabels", r.Ref(), n, maxTags)
 		}
 		resources = append(resources, m.customizeResource(r))

@@ -13,7 +13,7 @@ import (
 // k8s.io/kops/channels/pkg/channels/addon.go.
 
 // channelRef refers to the bootstrap channel, the state store file that lists the addons.
-var channelRef = topology.StoreFile{Path: topology.Channel}.Ref()
+var channelRef = topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
 
 // A channelEntry is an addon in the bootstrap channel.
 type channelEntry struct {
@@ -88,7 +88,7 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 	p.markedByAddon = map[string]string{}
 	for _, addon := range addonsNeedingRoll(plan.Change(channelRef)) {
 		for _, m := range instances {
-			if group, found := topology.Find[topology.AutoScalingGroup](have, m.Group); found && !m.Warm() && addon.marksNodesOf(group) {
+			if group, found := topology.Find[topology.AutoScalingGroup](have, m.Group); found && !m.IsInWarmPool() && addon.marksNodesOf(group) {
 				p.markedByAddon[m.ID] = "running before the update of addon " + addon.Name + " (needsRollingUpdate: " + addon.NeedsRollingUpdate + ")"
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 func channelWith(name, id, hash, needs string) topology.StoreFile {
 	const text = "kind: Addons\nspec:\n  addons:\n  - name: %s\n    id: %s\n    manifestHash: %s\n    needsRollingUpdate: %q\n"
-	return topology.StoreFile{Path: topology.Channel, Content: fmt.Sprintf(text, name, id, hash, needs), Ownership: topology.Owned}
+	return topology.StoreFile{Path: topology.BootstrapChannel, Content: fmt.Sprintf(text, name, id, hash, needs), Ownership: topology.Owned}
 }
 
 // planAddon plans a change of the channel for a cluster with one instance of each role, and one in a warm pool.

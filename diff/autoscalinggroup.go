@@ -31,7 +31,7 @@ var autoScalingGroupFields = []fieldComparator{
 func (c Change) OldTemplateCannotJoin() bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if want.Role != topology.Worker || !c.MovesPin() {
+	if want.Role != topology.Worker || !c.ChangesTemplateVersion() {
 		return false
 	}
 	before := topology.BootKeypairID(have.BootFiles, "kubernetes-ca")

@@ -99,7 +99,7 @@ func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topolog
 func (p Policy) diffResource(want, have topology.Resource, found bool, instances []topology.Instance) (Change, bool) {
 	c := Change{Ref: want.Ref(), Want: want, Have: have}
 	switch {
-	case topology.Owner(want) == topology.Shared:
+	case topology.OwnershipOf(want) == topology.Shared:
 		return diffSharedResource(c, found)
 	case !found:
 		c.Effect = Create
@@ -196,7 +196,7 @@ func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
 	keepReason := p.keepReason(p.want, have)
 	unmanaged, keep := p.classifyItem(Item{Ref: c.Ref})
 	switch {
-	case topology.Owner(have) == topology.Shared:
+	case topology.OwnershipOf(have) == topology.Shared:
 		return
 	case refusal.Code != "":
 		c.Effect = Forbid

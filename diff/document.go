@@ -331,7 +331,7 @@ func summarizeChanges(changes []FieldChange) []FieldChange {
 	}
 	slices.SortStableFunc(listed, func(a, b FieldChange) int { return displayRank(a) - displayRank(b) })
 	if more := len(listed) - maxListedChanges; more > 0 {
-		listed = append(listed[:maxListedChanges], FieldChange{Path: printable.More(more), Effect: InPlace})
+		listed = append(listed[:maxListedChanges], FieldChange{Path: printable.AndMore(more), Effect: InPlace})
 	}
 	return listed
 }

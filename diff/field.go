@@ -89,12 +89,12 @@ func compareWith[T topology.Resource](compare func(want, have T) []FieldChange) 
 // missingTags reports tags that are missing or have a different value. It ignores extra tags, because both kops and Kubernetes
 // tag networking resources.
 func missingTags(want, have topology.Resource) []FieldChange {
-	return tagChanges(topology.Labels(want), topology.Labels(have), false)
+	return tagChanges(topology.TagsOf(want), topology.TagsOf(have), false)
 }
 
 // exactTags reports every tag that is missing, extra, or has a different value.
 func exactTags(want, have topology.Resource) []FieldChange {
-	return tagChanges(topology.Labels(want), topology.Labels(have), true)
+	return tagChanges(topology.TagsOf(want), topology.TagsOf(have), true)
 }
 
 func tagChanges(want, have topology.Tags, exact bool) []FieldChange {

@@ -32,7 +32,7 @@ func permissionsRemoved(names []string) condition.Condition {
 	if len(names) == 0 {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.PermissionRemoved, "permissions", printable.Some(names, 5, ", "))
+	return condition.Of(condition.PermissionRemoved, "permissions", printable.JoinFirst(names, 5, ", "))
 }
 
 // inlinePolicyChanges returns one change for each inline policy that differs, so that the update writes only those policies.

@@ -12,8 +12,8 @@ import (
 // "Version Skew Policy" in the Kubernetes documentation). Patch versions may go up or down. Workers need no check, because they
 // follow the control plane.
 func checkVersionSkew(want, have string) condition.Condition {
-	to, toKnown := topology.Minor(want)
-	from, fromKnown := topology.Minor(have)
+	to, toKnown := topology.MinorVersion(want)
+	from, fromKnown := topology.MinorVersion(have)
 	switch {
 	case !toKnown || !fromKnown:
 		return condition.Condition{}
@@ -50,7 +50,7 @@ func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 		return
 	}
 	for _, m := range instances {
-		if m.Gone() || m.Group != group.Ref() && m.Detached != group.Ref() {
+		if m.IsGone() || m.Group != group.Ref() && m.Detached != group.Ref() {
 			continue
 		}
 		if reason := checkVersionSkew(group.KubernetesVersion, m.KubernetesVersion); reason.Code != "" {

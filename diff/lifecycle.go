@@ -15,7 +15,7 @@ import (
 // resource does not exist. ok is false if there is nothing more to plan for the resource.
 func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
 	ref := want.Ref()
-	if len(p.Lifecycles) == 0 || have == nil && topology.Owner(want) == topology.Shared {
+	if len(p.Lifecycles) == 0 || have == nil && topology.OwnershipOf(want) == topology.Shared {
 		return want, true
 	}
 	if o := p.Lifecycles.Of(ref, ""); have == nil && !o.Lifecycle.Manages() {
@@ -52,7 +52,7 @@ func (p Policy) withActualTaskFields(want, have topology.Resource, task topology
 }
 
 func listDifferences(want, have topology.Resource) []FieldChange {
-	if topology.Owner(want) == topology.Shared {
+	if topology.OwnershipOf(want) == topology.Shared {
 		c, _ := diffSharedResource(Change{Ref: want.Ref(), Want: want, Have: have}, true)
 		return c.Fields
 	}
@@ -68,7 +68,7 @@ func (p *Plan) reportOverridden(c Change, o topology.LifecycleOverride) (refused
 		for _, f := range c.Fields {
 			paths = append(paths, f.Path)
 		}
-		problem = "differs from the manifests in " + printable.Some(paths, 5, ", ")
+		problem = "differs from the manifests in " + printable.JoinFirst(paths, 5, ", ")
 	}
 	if o.Lifecycle == topology.ExistsAndValidates {
 		c.Effect = Forbid
@@ -89,7 +89,7 @@ func (p Policy) refuseMissingDependencies(plan *Plan, have topology.Topology) {
 		if c.Want == nil || c.Effect == Forbid {
 			continue
 		}
-		for _, ref := range topology.Needs(c.Want) {
+		for _, ref := range topology.Dependencies(c.Want) {
 			if _, exists := have.Get(ref); !exists && !p.Lifecycles.Manages(ref) {
 				plan.Changes[i].Effect = Forbid
 				plan.Changes[i].Reason = condition.Of(condition.LifecycleDependencyMissing, "resource", ref, "override", p.Lifecycles.Of(ref, ""))
@@ -153,7 +153,7 @@ func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, u
 // keepDependencies records in kept, with a reason, each dependency of r that the plan would delete. Child resources such as
 // listeners and rules do not protect their parents.
 func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]string) {
-	for _, need := range topology.Needs(r) {
+	for _, need := range topology.Dependencies(r) {
 		if !isChild(r) && p.Change(need).Effect == Delete {
 			kept[need] = r.Ref().String() + " uses it, and is not deleted"
 		}
@@ -164,7 +164,7 @@ func (p *Plan) keepDependencies(r topology.Resource, kept map[topology.Ref]strin
 // that is being deleted is never kept, because AWS would refuse to delete that group.
 func (p *Plan) ruleKeepReason(rule topology.SecurityGroupRule, kept map[topology.Ref]string) string {
 	switch {
-	case slices.ContainsFunc(topology.Needs(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
+	case slices.ContainsFunc(topology.Dependencies(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
 		return ""
 	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a teardown cannot tell who added an untagged rule
 		return "its security group is not deleted"

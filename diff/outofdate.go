@@ -26,8 +26,8 @@ type OldInstance struct {
 	Grown []topology.Volume
 }
 
-// Among reports whether old contains the instance m.
-func Among(old []OldInstance, m topology.Instance) bool {
+// ContainsInstance reports whether old contains the instance m.
+func ContainsInstance(old []OldInstance, m topology.Instance) bool {
 	return slices.ContainsFunc(old, func(o OldInstance) bool { return o.ID == m.ID })
 }
 
@@ -39,7 +39,7 @@ const InstancesField = "instances"
 func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
 	var old []OldInstance
 	for _, m := range instances {
-		if why := p.replacementReason(group, m); why != "" && !m.Gone() {
+		if why := p.replacementReason(group, m); why != "" && !m.IsGone() {
 			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, Grown: p.grownVolumes(m)})
 		}
 	}
@@ -109,8 +109,8 @@ func (p Policy) findExpiredInstances(c Change, instances []topology.Instance) []
 	}
 	limit := time.Duration(group.MaxInstanceLifetime) * time.Second
 	var old []OldInstance
-	for _, m := range topology.Members(group.Ref(), instances) {
-		if !Among(c.Old, m) && p.Now.Sub(m.Launched) > limit {
+	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
+		if !ContainsInstance(c.Old, m) && p.Now.Sub(m.Launched) > limit {
 			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
 		}
 	}
@@ -141,7 +141,7 @@ func (p Policy) noteScheduledRolls(plan *Plan, want topology.Topology, instances
 		for _, at := range p.Rolling[group.Ref()].RollAt {
 			var ids []string
 			for _, m := range instances {
-				if m.Group == group.Ref() && !m.Gone() && m.Launched.Before(at) {
+				if m.Group == group.Ref() && !m.IsGone() && m.Launched.Before(at) {
 					ids = append(ids, m.ID)
 				}
 			}
@@ -157,9 +157,9 @@ func (p Policy) noteScheduledRolls(plan *Plan, want topology.Topology, instances
 // many as its surge allows. The operator then has to terminate them. That can take weeks, and is what the manifest asks for.
 func (p Policy) awaitsManualTermination(group topology.AutoScalingGroup, old []OldInstance, instances []topology.Instance) bool {
 	settings := p.Rolling[group.Ref()]
-	surge, _ := settings.Pace(len(topology.Members(group.Ref(), instances)))
+	surge, _ := settings.SurgeAndUnavailable(len(topology.ActiveInstances(group.Ref(), instances)))
 	attached := slices.DeleteFunc(slices.Clone(old), func(m OldInstance) bool { return m.Detached == group.Ref() })
-	hasWarm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.Warm() })
+	hasWarm := slices.ContainsFunc(old, func(m OldInstance) bool { return m.IsInWarmPool() })
 	if !settings.SurgeOnly || hasWarm { // warm instances run no workloads, so Quorate replaces them itself
 		return false
 	}
@@ -180,6 +180,6 @@ func (p Policy) noteManualTerminations(plan *Plan, want topology.Topology, insta
 			ids = append(ids, m.ID)
 		}
 		plan.LeftToOwner += len(old)
-		plan.addNote(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.Some(ids, 5, ", "))
+		plan.addNote(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.JoinFirst(ids, 5, ", "))
 	}
 }

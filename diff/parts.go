@@ -56,8 +56,8 @@ func IsDocument(ref topology.Ref, part string) bool {
 	return isTemplate || slices.Contains(documents, part) || strings.HasPrefix(part, "inlinePolicies[")
 }
 
-// Only returns a copy of the change that is restricted to the given parts, with its effect recomputed.
-func (c Change) Only(parts []string) Change {
+// WithOnlyParts returns a copy of the change that is restricted to the given parts, with its effect recomputed.
+func (c Change) WithOnlyParts(parts []string) Change {
 	only := Change{Ref: c.Ref, Want: c.Want, Have: c.Have}
 	for _, f := range c.Fields {
 		if slices.Contains(parts, c.PartOf(f)) {
@@ -97,7 +97,7 @@ func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 		value := reflect.ValueOf(have).Field(index)
 		if key, isTag := strings.CutPrefix(part, "tags["); isTag {
 			tags, _ := merged.Field(index).Interface().(topology.Tags)
-			value = reflect.ValueOf(copyTag(tags, topology.Labels(have), strings.TrimSuffix(key, "]")))
+			value = reflect.ValueOf(copyTag(tags, topology.TagsOf(have), strings.TrimSuffix(key, "]")))
 		}
 		merged.Field(index).Set(value)
 	}

@@ -42,8 +42,8 @@ type Plan struct {
 	UpgradeStep *UpgradeStep
 }
 
-// EndsCluster reports whether the plan deletes the whole cluster, that is, whether [Teardown] created it.
-func (p Plan) EndsCluster() bool { return p.isTeardown }
+// IsTeardown reports whether the plan deletes the whole cluster, that is, whether [Teardown] created it.
+func (p Plan) IsTeardown() bool { return p.isTeardown }
 
 // A Note is an informational message about one resource.
 type Note struct {
@@ -128,11 +128,13 @@ func (c Change) Partial(want topology.Resource) Change {
 	return Change{Ref: c.Ref, Effect: InPlace, Want: want, Have: c.Have, Fields: fields}
 }
 
-// Restores reports whether the change replaces the data of etcd with a backup.
-func (c Change) Restores() bool { return c.Ref.Kind == topology.KindEtcdData && c.Effect == Replace }
+// RestoresEtcd reports whether the change replaces the data of etcd with a backup.
+func (c Change) RestoresEtcd() bool {
+	return c.Ref.Kind == topology.KindEtcdData && c.Effect == Replace
+}
 
-// MovesPin reports whether the change pins a group to another launch template version.
-func (c Change) MovesPin() bool {
+// ChangesTemplateVersion reports whether the change pins a group to another launch template version.
+func (c Change) ChangesTemplateVersion() bool {
 	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")
 }
 

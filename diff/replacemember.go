@@ -97,7 +97,7 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 	if p.Restoring || !p.hasMembersToSpare(have) {
 		return
 	}
-	volumesByGroup := topology.SeatsOf(have, func(v topology.Volume) topology.Ref {
+	volumesByGroup := topology.EtcdVolumesByGroup(have, func(v topology.Volume) topology.Ref {
 		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.Holders[v.Ref()] })
 		if i >= 0 && instances[i].Role == topology.ControlPlane {
 			return instances[i].Group
@@ -201,11 +201,11 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 	newestMinor := 0
 	runningGroups := 0
 	for _, g := range groups {
-		minor, _ := topology.Minor(g.KubernetesVersion)
+		minor, _ := topology.MinorVersion(g.KubernetesVersion)
 		newestMinor = max(newestMinor, minor)
 		runningGroups += min(g.Max, 1)
 	}
-	minor, _ := topology.Minor(to.KubernetesVersion)
+	minor, _ := topology.MinorVersion(to.KubernetesVersion)
 	switch {
 	case p.Stopped || runningGroups == 0:
 		return condition.Of(condition.MemberReplacementMixed, "what", "stops or starts the cluster")
@@ -276,5 +276,5 @@ func (p Policy) allowVacatedGroup(plan *Plan, c *Change, have topology.Topology,
 // has not moved, and only the group was edited in AWS.
 func hasInstanceInWantedZone(want topology.Resource, instances []topology.Instance) bool {
 	group, _ := want.(topology.AutoScalingGroup)
-	return slices.ContainsFunc(topology.Members(group.Ref(), instances), func(m topology.Instance) bool { return slices.Contains(group.Zones, m.Zone) })
+	return slices.ContainsFunc(topology.ActiveInstances(group.Ref(), instances), func(m topology.Instance) bool { return slices.Contains(group.Zones, m.Zone) })
 }

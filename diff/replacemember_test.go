@@ -123,7 +123,7 @@ func TestWhenAMemberIsReplaced(t *testing.T) {
 				t.Errorf("the risks are %v; want quorum-affecting and destructive", risks)
 			}
 			// The gate must find both members of each node, or etcd would list one that it does not know.
-			seats := topology.SeatsOf(plan.BeforeReplacements(want.topology(t)), func(topology.Volume) topology.Ref { return topology.Ref{} })
+			seats := topology.EtcdVolumesByGroup(plan.BeforeReplacements(want.topology(t)), func(topology.Volume) topology.Ref { return topology.Ref{} })
 			for _, g := range have.groups {
 				if len(replaced) > 0 && len(seats[g.Ref()]) != 2 {
 					t.Errorf("before the replacement, %s has the volumes %v", g.Name, seats[g.Ref()])

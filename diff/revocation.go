@@ -76,7 +76,7 @@ func isUsedByNodes(rule topology.SecurityGroupRule, wanted []topology.SecurityGr
 		admitsInstance := func(w topology.SecurityGroupRule) bool {
 			return w.Group == rule.Group && coversPorts(w, rule) && w.CIDR.Contains(m.PrivateIP)
 		}
-		return !m.Gone() && rule.CIDR.Contains(m.PrivateIP) && !slices.ContainsFunc(wanted, admitsInstance)
+		return !m.IsGone() && rule.CIDR.Contains(m.PrivateIP) && !slices.ContainsFunc(wanted, admitsInstance)
 	})
 }
 

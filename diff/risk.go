@@ -74,10 +74,10 @@ func (p Plan) RiskLabel() string {
 	return p.Risk().String()
 }
 
-// Relax records the groups whose rolling update settings are more permissive than the approved ones. Such a change does nothing
+// RecordRelaxedSettings records the groups whose rolling update settings are more permissive than the approved ones. Such a change does nothing
 // in AWS, but it has the same risk as rolling the group, because the next repair uses the new settings. Groups without approved
 // settings are skipped: they are new, or were never recorded.
-func (p *Plan) Relax(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
+func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, group.Max) {
 			p.relaxedGroups = append(p.relaxedGroups, group)
@@ -86,8 +86,8 @@ func (p *Plan) Relax(want topology.Topology, rolling, approved map[topology.Ref]
 	}
 }
 
-// Relaxes reports whether the plan makes any group's rolling update settings more permissive than the approved ones.
-func (p Plan) Relaxes() bool { return len(p.relaxedGroups) > 0 }
+// HasRelaxedSettings reports whether the plan makes any group's rolling update settings more permissive than the approved ones.
+func (p Plan) HasRelaxedSettings() bool { return len(p.relaxedGroups) > 0 }
 
 // Risks counts the plan's changes by risk. It includes the rollouts that addon updates will cause, and the groups whose
 // rolling update settings become more permissive, unless they roll anyway.
@@ -104,7 +104,7 @@ func (p Plan) Risks() map[Risk]int {
 	if p.Stops() { // every workload goes down, so approval rules for destructive changes apply too
 		counts[RiskDestructive]++
 	}
-	if slices.ContainsFunc(p.Changes, Change.Restores) { // all etcd members and all workers are replaced, too
+	if slices.ContainsFunc(p.Changes, Change.RestoresEtcd) { // all etcd members and all workers are replaced, too
 		counts[RiskQuorum]++
 		counts[RiskRolling]++
 	}
@@ -168,12 +168,12 @@ func (p Plan) hasExistingControlPlane() bool {
 		volume, ok := c.Want.(topology.Volume)
 		createsEtcdVolume := ok && c.Effect == Create && isEtcdVolume(volume)
 		replacesLostVolume := createsEtcdVolume && !hasNewGroup[volume.Zone]
-		return replacesLostVolume || CarriesMember(c.Have)
+		return replacesLostVolume || HostsEtcdMember(c.Have)
 	})
 }
 
-// CarriesMember reports whether a resource hosts an etcd member: it is a control-plane group or an etcd volume.
-func CarriesMember(r topology.Resource) bool { return isControlPlaneGroup(r) || isEtcdVolume(r) }
+// HostsEtcdMember reports whether a resource hosts an etcd member: it is a control-plane group or an etcd volume.
+func HostsEtcdMember(r topology.Resource) bool { return isControlPlaneGroup(r) || isEtcdVolume(r) }
 
 func isEtcdVolume(r topology.Resource) bool {
 	volume, ok := r.(topology.Volume)
@@ -195,7 +195,7 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 	switch {
 	case stops && isControlPlaneGroup(c.Have):
 		return RiskQuorum
-	case stops, c.MovesKarpenter():
+	case stops, c.ReplacesKarpenterNodes():
 		return RiskRolling
 	}
 	if c.Effect != Forbid && slices.ContainsFunc(c.Fields, FieldChange.CutsAccess) {
@@ -205,7 +205,7 @@ func (c Change) baseRisk(hasControlPlane bool) Risk {
 	case None, Forbid:
 		return RiskNothing // a forbidden change is never applied
 	case Create:
-		if hasControlPlane && CarriesMember(c.Want) {
+		if hasControlPlane && HostsEtcdMember(c.Want) {
 			return RiskQuorum
 		}
 		return RiskInPlace

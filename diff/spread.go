@@ -47,7 +47,7 @@ func isBalancedAcrossZones(group topology.AutoScalingGroup, instances []topology
 	for _, zone := range group.Zones {
 		perZone[zone] = 0
 	}
-	for _, m := range topology.Members(group.Ref(), instances) {
+	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
 		if isOutsideGroupZones(group, m) {
 			return false
 		}
@@ -77,7 +77,7 @@ func (p *Plan) planGroupDrains(instances []topology.Instance) {
 		var ids []string
 		for _, m := range instances {
 			belongsToGroup := m.Group == group.Ref() || m.Detached == group.Ref()
-			if belongsToGroup && !m.Gone() && !m.Warm() {
+			if belongsToGroup && !m.IsGone() && !m.IsInWarmPool() {
 				p.Changes[i].Old = append(p.Changes[i].Old, OldInstance{Instance: m, Why: "in a group that the manifest no longer has", Surplus: true})
 				ids = append(ids, m.ID)
 			}
@@ -89,9 +89,9 @@ func (p *Plan) planGroupDrains(instances []topology.Instance) {
 	}
 }
 
-// Drains returns the group whose instances the change drains and terminates, either in a rolling update or before deleting the
+// DrainedGroup returns the group whose instances the change drains and terminates, either in a rolling update or before deleting the
 // group. It returns false for any other change.
-func (c Change) Drains() (topology.AutoScalingGroup, bool) {
+func (c Change) DrainedGroup() (topology.AutoScalingGroup, bool) {
 	resource := c.Want
 	if c.Effect == Delete && len(c.Old) > 0 {
 		resource = c.Have

@@ -57,7 +57,7 @@ func (p *Plan) planStop(want, have topology.Topology, instances []topology.Insta
 func instanceIDsToStop(group topology.Ref, instances []topology.Instance) []string {
 	var ids []string
 	for _, m := range instances {
-		if (m.Group == group || m.Detached == group) && !m.Warm() {
+		if (m.Group == group || m.Detached == group) && !m.IsInWarmPool() {
 			ids = append(ids, m.ID)
 		}
 	}

@@ -43,7 +43,7 @@ func (p *Plan) noteKarpenter(c Change, instances []topology.Instance) {
 	want, _ := c.Want.(topology.StoreFile)
 	have, _ := c.Have.(topology.StoreFile)
 	switch {
-	case c.MovesKarpenter():
+	case c.ReplacesKarpenterNodes():
 		p.addNote(c.Ref, "Karpenter then replaces or terminates the nodes that no longer match, at its own pace")
 	case want.Path == clusterFile && disablesKarpenter(want, have) && hasKarpenterInstances(instances):
 		p.addNote(c.Ref, "Karpenter is switched off, and its instances keep running; have it terminate them first: kubectl delete nodepools --all")
@@ -55,12 +55,12 @@ func disablesKarpenter(want, have topology.StoreFile) bool {
 }
 
 func hasKarpenterInstances(instances []topology.Instance) bool {
-	return slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() })
+	return slices.ContainsFunc(instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.IsGone() })
 }
 
-// MovesKarpenter reports whether the change writes a file from which Karpenter launches nodes, which makes Karpenter replace
+// ReplacesKarpenterNodes reports whether the change writes a file from which Karpenter launches nodes, which makes Karpenter replace
 // its existing nodes.
-func (c Change) MovesKarpenter() bool {
+func (c Change) ReplacesKarpenterNodes() bool {
 	file, _ := c.Want.(topology.StoreFile)
 	return file.Karpenter && (c.Effect == Create || c.Effect == InPlace)
 }

@@ -44,7 +44,7 @@ func (c *Change) planScaleDown(instances []topology.Instance) {
 // selectSurplusInstances picks instances to terminate until the group fits its maxSize. It prefers instances that are not in
 // service, then those that would be replaced anyway, then those in the zone with the most instances, then the oldest.
 func selectSurplusInstances(group topology.AutoScalingGroup, instances []topology.Instance, old []OldInstance) []OldInstance {
-	remaining := topology.Members(group.Ref(), instances)
+	remaining := topology.ActiveInstances(group.Ref(), instances)
 	var surplus []OldInstance
 	for len(remaining) > group.Max {
 		perZone := map[string]int{}
@@ -54,7 +54,7 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 		next := slices.MinFunc(remaining, func(a, b topology.Instance) int {
 			return cmp.Or(
 				cmp.Compare(boolToInt(a.InService()), boolToInt(b.InService())),
-				cmp.Compare(boolToInt(Among(old, b)), boolToInt(Among(old, a))),
+				cmp.Compare(boolToInt(ContainsInstance(old, b)), boolToInt(ContainsInstance(old, a))),
 				cmp.Compare(perZone[b.Zone], perZone[a.Zone]),
 				compareByAge(a, b),
 			)
@@ -82,7 +82,7 @@ func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	if i < 0 || want.Mixed.IsZero() {
 		return
 	}
-	if n := len(topology.Members(want.Ref(), instances)); want.Mixed.OnDemand(n) == have.Mixed.OnDemand(n) {
+	if n := len(topology.ActiveInstances(want.Ref(), instances)); want.Mixed.OnDemandCount(n) == have.Mixed.OnDemandCount(n) {
 		return
 	}
 	c.Fields[i].forbid(condition.Of(condition.SpotShareChanged))

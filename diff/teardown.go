@@ -14,7 +14,7 @@ const storeKeptReason = "the cluster's folder in the state store stays, with its
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 	plan := Plan{Instances: instances, isTeardown: true}
 	for ref, h := range have.All() {
-		if topology.Owner(h) == topology.Shared || plan.keepIfInStateStore(ref) {
+		if topology.OwnershipOf(h) == topology.Shared || plan.keepIfInStateStore(ref) {
 			continue
 		}
 		c := Change{Ref: ref, Effect: Delete, Have: h, Reason: condition.Of(condition.ClusterEnds)}

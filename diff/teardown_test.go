@@ -11,12 +11,12 @@ import (
 func TestOnlyTheEndOfAClusterRetiresItsVolumes(t *testing.T) {
 	have := made(t, vpc(), volume())
 	plan := Teardown(have, nil)
-	if !plan.EndsCluster() || counts(plan)[Retire] != 1 || counts(plan)[Delete] != 1 {
-		t.Errorf("ends %t, counts %v", plan.EndsCluster(), counts(plan))
+	if !plan.IsTeardown() || counts(plan)[Retire] != 1 || counts(plan)[Delete] != 1 {
+		t.Errorf("ends %t, counts %v", plan.IsTeardown(), counts(plan))
 	}
 	for name, want := range map[string]topology.Topology{"nothing wanted": made(t), "the same wanted": have} {
-		if plan := (Policy{}).Between(want, have, nil); plan.EndsCluster() || counts(plan)[Retire] != 0 {
-			t.Errorf("%s: ends %t, counts %v", name, plan.EndsCluster(), counts(plan))
+		if plan := (Policy{}).Between(want, have, nil); plan.IsTeardown() || counts(plan)[Retire] != 0 {
+			t.Errorf("%s: ends %t, counts %v", name, plan.IsTeardown(), counts(plan))
 		}
 	}
 }

@@ -131,7 +131,7 @@ func (inv Inventory) With(want topology.Topology, overrides topology.LifecycleOv
 	next := slices.Clone(inv)
 	for _, r := range want.All() {
 		for _, i := range itemsOf(r) {
-			if topology.Owner(r) == topology.Owned && overrides.Of(i.Ref, i.Field).Lifecycle.Manages() {
+			if topology.OwnershipOf(r) == topology.Owned && overrides.Of(i.Ref, i.Field).Lifecycle.Manages() {
 				next = append(next, i.String())
 			}
 		}
@@ -175,10 +175,10 @@ func FindUnmanaged(want, have topology.Topology, inventory Inventory, remove []s
 	for ref, h := range have.All() {
 		w, wanted := want.Get(ref)
 		var candidates []Item
-		if wanted && topology.Owner(w) == topology.Owned {
+		if wanted && topology.OwnershipOf(w) == topology.Owned {
 			desiredItems := itemsOf(w)
 			candidates = slices.DeleteFunc(itemsOf(h), func(i Item) bool { return slices.Contains(desiredItems, i) || isExclusive(w, i) })
-		} else if !wanted && topology.Owner(h) == topology.Owned && cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(h)) == "" {
+		} else if !wanted && topology.OwnershipOf(h) == topology.Owned && cmp.Or(kindRules[ref.Kind].keepReason, recordKeepReason(h)) == "" {
 			candidates = []Item{{Ref: ref}}
 		}
 		for _, i := range candidates {
@@ -291,7 +291,7 @@ func isChild(r topology.Resource) bool {
 // deletes.
 func (p Policy) deleteWithParents(plan *Plan, have topology.Topology) {
 	for _, r := range p.unmanagedResources(have) {
-		needs := topology.Needs(r)
+		needs := topology.Dependencies(r)
 		i := slices.IndexFunc(needs, func(need topology.Ref) bool { return plan.Change(need).Effect == Delete })
 		if i >= 0 && isChild(r) {
 			plan.Changes = append(plan.Changes, Change{Ref: r.Ref(), Effect: Delete, Have: r, Reason: condition.Of(condition.UnmanagedDeletedWithParent, "resource", needs[i])})

@@ -58,7 +58,7 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 # concurrent_packages lists the packages that start goroutines or use locks. The race detector makes tests ten times as slow.
 concurrent_packages() {
 	grep -rlE --include='*.go' --exclude='*_test.go' '^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
-		actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore preflight sync | xargs -n1 dirname | sort -u | sed 's,^,./,'
+		actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore sync | xargs -n1 dirname | sort -u | sed 's,^,./,'
 }
 
 can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs ] && command -v micromamba >/dev/null; }

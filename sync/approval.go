@@ -45,9 +45,9 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	for _, p := range book.Problems {
 		s.cfg.Log.Error("problem", "at", p.String())
 	}
-	switch before := s.cfg.Promotion.Current(); {
+	switch before := s.cfg.Promotion.CurrentRulebook(); {
 	case len(book.Problems) > 0:
-		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.Broken())
+		s.postFailure(ctx, commit.Hash, rulesContext, commitstatus.Failure, book.InvalidReason())
 	case book.Text != before.Text:
 		s.postStatus(ctx, commitstatus.Status{Commit: commit.Hash, Context: rulesContext, State: commitstatus.Success, Description: book.Summary()})
 	}

@@ -25,12 +25,12 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
@@ -485,7 +485,7 @@ func (k *talk) Landings(older, newer string, touches func(string) bool) ([]gitre
 	return found, nil
 }
 
-func (k *talk) Holds(commit, older string) (bool, error) {
+func (k *talk) IsDescendant(commit, older string) (bool, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	end := slices.IndexFunc(k.line, func(l landed) bool { return l.Hash == commit })
@@ -579,13 +579,13 @@ func (g *pretended) Run(_ context.Context, in apply.Input) apply.Report {
 		return apply.Report{Settling: []condition.Condition{because(g.unhealthy)}}
 	case in.Plan.Empty():
 		return apply.Report{}
-	case in.Plan.Risk() >= diff.RiskRolling && !in.Plan.EndsCluster():
+	case in.Plan.Risk() >= diff.RiskRolling && !in.Plan.IsTeardown():
 		return g.roll(in)
 	case in.Paused.Code != "":
 		return g.waits(in, in.Paused, false)
 	}
 	g.have.Topology = in.Want
-	if in.Plan.EndsCluster() {
+	if in.Plan.IsTeardown() {
 		g.have.Topology = topology.Topology{}
 	}
 	return carriedOut(in.Plan)
@@ -612,7 +612,7 @@ func (g *pretended) roll(in apply.Input) apply.Report {
 	case in.Paused.Code != "":
 		return g.waits(in, in.Paused, false)
 	case g.unhealthy != "":
-		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: because("halted: " + g.unhealthy).By(condition.Author)}}}
+		return apply.Report{Halted: true, Outcomes: []apply.Outcome{{Ref: in.Plan.Changes[0].Ref, State: apply.Waiting, Reason: because("halted: " + g.unhealthy).WithActor(condition.Author)}}}
 	}
 	g.out = time.Now().Add(10 * time.Minute)
 	return g.waits(in, because(fmt.Sprintf("zone %d of 3 is taken out", g.rolled+1)), true)

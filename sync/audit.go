@@ -73,7 +73,7 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 	record.Commit = commit
 	record.Trigger = string(reason)
 	record.Manifest, record.Plan, record.Identity = c.Digest, r.Planned.Plan.Digest(), auditedIdentity(r)
-	record.PreflightOverridden = printable.Some(r.Planned.Overridden, 3, "; ")
+	record.PreflightOverridden = printable.JoinFirst(r.Planned.Overridden, 3, "; ")
 	if d := r.Decision; d != nil {
 		record.PullRequest = d.PullRequest
 		record.Approver = d.Approvers

@@ -64,7 +64,7 @@ type controllerConfig struct {
 	// Run performs one reconcile.
 	Run func(context.Context, task) reconcile.Result
 	// Judge, if set, finds further problems in manifests that already have an error.
-	Judge desired.Judge
+	Judge desired.ValidateFunc
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields of manifests that kops does not know.
@@ -533,24 +533,24 @@ func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile
 	m.retryPriority = queue.Push
 	m.unreachableCount = 0
 	switch next := r.Status.Reconcile; {
-	case r.Memo.Rolls():
+	case r.Memo.IsRolling():
 		m.retryPriority = queue.Rollout
-		s.cfg.Schedule.Rolls(cluster, r.Memo.Unchanged())
+		s.cfg.Schedule.RequeueRollout(cluster, r.Memo.UnchangedCount())
 	case next.Requeue == status.RequeueUnreachable:
 		m.retryPriority = queue.Unreachable
 		m.unreachableCount = unreachable + 1
 		m.memo = nil
-		s.cfg.Schedule.Unreachable(cluster, unreachable)
+		s.cfg.Schedule.RequeueUnreachable(cluster, unreachable)
 	case next.Requeue == status.RequeueSoon:
 		m.retryPriority = queue.Rollout
-		s.cfg.Schedule.Waits(cluster, r.Memo.Unchanged())
+		s.cfg.Schedule.RequeueSoon(cluster, r.Memo.UnchangedCount())
 	case next.Requeue == status.RequeueFailed:
 		if !s.inventory[cluster].InFlight {
 			m.retryPriority = queue.Check
 		}
-		s.cfg.Schedule.Fails(cluster)
+		s.cfg.Schedule.RequeueAfterFailure(cluster)
 	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
-		s.cfg.Schedule.Settles(cluster)
+		s.cfg.Schedule.CancelRetry(cluster)
 	default:
 		s.cfg.Schedule.At(cluster, next.RequeueAt)
 	}

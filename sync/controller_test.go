@@ -88,7 +88,7 @@ func (b *branch) Landings(_, newer string, _ func(string) bool) ([]gitrepo.Landi
 func (*branch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
 // Holds takes the branch for one that is never rewritten.
-func (*branch) Holds(string, string) (bool, error) { return true, nil }
+func (*branch) IsDescendant(string, string) (bool, error) { return true, nil }
 
 // wall is where statuses are posted.
 type wall struct {
@@ -228,7 +228,7 @@ func after(t *testing.T, w *world, d time.Duration, want ...string) {
 
 // because is a reason that only has words, and is another one if more than their numbers are.
 func because(text string) condition.Condition {
-	c := condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
+	c := condition.Of(condition.RequestFailed, "why", text).WithActor(condition.AWS)
 	c.About = strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")
 	return c
 }
@@ -283,9 +283,9 @@ func TestAServiceThatStartsDoesNotTakeBackWhatWasSaid(t *testing.T) {
 // TestAHaltedRollIsAFailureUntilTheNextCommit posts it once its group has recovered on the old template, and leaves it.
 func TestAHaltedRollIsAFailureUntilTheNextCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: because("halted: zone a").By(condition.Author)}}}}
+		halted := apply.Report{Halted: true, Repairs: []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Wait, Reason: because("halted: zone a").WithActor(condition.Author)}}}}
 		back := halted
-		back.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.End, Reason: because("halted: going back").By(condition.Service)}, Acted: true}}
+		back.Repairs = []controlplane.Repair{{Advice: repair.Advice{Verb: repair.Terminate, Reason: because("halted: going back").WithActor(condition.Service)}, Acted: true}}
 		reports := []apply.Report{back, back, halted, halted, halted}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result {
 			r := reports[0]

@@ -18,7 +18,7 @@ func (s *controller) reportDrift(ctx context.Context, m *managedCluster, commit 
 		return
 	}
 	report := r.Planned.Drift
-	if r.Err != nil || report == nil || r.Planned.Plan.EndsCluster() {
+	if r.Err != nil || report == nil || r.Planned.Plan.IsTeardown() {
 		return
 	}
 	isApplied := report.Known || r.Status.Applied

@@ -25,7 +25,7 @@ func openHost(r repositories.Repository, notes commitstatus.Poster, log *slog.Lo
 	cfg.Repository = r.Git.URL
 	cfg.Notes = notes
 	hasCredential := cfg.TokenFile != "" || cfg.App != host.App{}
-	if kind := host.KindOf(r.Git.URL); cfg.Kind == "" && kind != host.Git && !hasCredential {
+	if kind := host.DetectKind(r.Git.URL); cfg.Kind == "" && kind != host.Git && !hasCredential {
 		log.Info("posting Git notes, since there is no credential for the Git host", "host", kind)
 		cfg.Kind = host.Git
 	}
@@ -33,7 +33,7 @@ func openHost(r repositories.Repository, notes commitstatus.Poster, log *slog.Lo
 }
 
 // newWebhookHandler returns the HTTP handler for the webhooks of a repository's Git host.
-func newWebhookHandler(r repositories.Repository, deliver func(host.Heard), log *slog.Logger) (http.Handler, error) {
+func newWebhookHandler(r repositories.Repository, deliver func(host.WebhookEvent), log *slog.Logger) (http.Handler, error) {
 	cfg := r.Host
 	cfg.Repository = r.Git.URL
 	kind, path, err := host.Locate(cfg)
@@ -104,7 +104,7 @@ type leaderNotes struct {
 }
 
 func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status) error {
-	if n.elector.Deposed(ctx) {
+	if n.elector.IsDeposed(ctx) {
 		return nil
 	}
 	return n.notes.PostAll(ctx, statuses)
@@ -139,7 +139,7 @@ func (r *repository) flushLastBatch(ctx context.Context) {
 // flushAuditBatch pushes the batched audit records. Call it before flushStatuses, so that no status announces a result that the
 // audit log lacks.
 func (r *repository) flushAuditBatch(ctx context.Context) {
-	if !r.service.cfg.PlanOnly && !r.service.elector.Deposed(ctx) {
+	if !r.service.cfg.PlanOnly && !r.service.elector.IsDeposed(ctx) {
 		_ = r.auditLog.Flush(ctx) // the next poll tries again, and logs the error
 	}
 }

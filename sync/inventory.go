@@ -142,7 +142,7 @@ func (s *controller) clustersToManage(units map[string]manifests.Unit) map[strin
 			}
 			continue
 		}
-		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.Brief(u.Errors())))
+		skip := condition.Fail(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(u.Errors())))
 		for name, entry := range s.inventory {
 			if _, taken := all[name]; !taken && mayDescribe(units, path, name, entry) {
 				all[name] = managedCluster{want: entry.toCluster(), unit: path, skipErr: skip}
@@ -211,7 +211,7 @@ func (s *controller) releaseRemoved(ctx context.Context, m *managedCluster, r re
 
 // forgetCluster cancels the retries and drift checks of a cluster that is no longer managed, and calls OnRemoved.
 func (s *controller) forgetCluster(name string) {
-	s.cfg.Schedule.Settles(name)
+	s.cfg.Schedule.CancelRetry(name)
 	s.scheduleDrift(name, "")
 	s.cfg.OnRemoved(name)
 }

@@ -51,7 +51,7 @@ func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *rep
 		var all []desired.Cluster
 		for _, r := range repos {
 			clusters, err := poll(ctx, r)
-			results["repository "+r.git.String()+" "+r.Git.Follows()] = err
+			results["repository "+r.git.String()+" "+r.Git.DescribeRef()] = err
 			all = append(all, clusters...)
 		}
 		for cluster, err := range s.access.Probe(ctx, all) {
@@ -73,12 +73,14 @@ func (s *Service) isActive(ctx context.Context) bool {
 	if s.cfg.PlanOnly {
 		return ctx.Err() == nil
 	}
-	return s.elector.Active(ctx)
+	return s.elector.IsActive(ctx)
 }
 
 // sourceID identifies where the manifests of this ref come from: the URL, the followed ref and the folder. It leaves out the
 // pins, because replicas may pin their clusters differently.
-func (r *repository) sourceID() string { return r.git.String() + " " + r.Git.Follows() + " " + r.Path }
+func (r *repository) sourceID() string {
+	return r.git.String() + " " + r.Git.DescribeRef() + " " + r.Path
+}
 
 func locationOf(c desired.Cluster) leader.Location {
 	return leader.Location{Cluster: c.Name, Region: c.Region, ConfigBase: c.ConfigBase}
@@ -172,17 +174,17 @@ type leaderHost struct {
 }
 
 func (h leaderHost) Post(ctx context.Context, s commitstatus.Status) error {
-	if h.elector.Deposed(ctx) {
+	if h.elector.IsDeposed(ctx) {
 		return nil
 	}
 	return h.Host.Post(ctx, s)
 }
 
-func (h leaderHost) Keep(ctx context.Context, number int, c host.StickyComment) error {
-	if h.elector.Deposed(ctx) {
+func (h leaderHost) UpsertComment(ctx context.Context, number int, c host.StickyComment) error {
+	if h.elector.IsDeposed(ctx) {
 		return nil
 	}
-	return h.Host.Keep(ctx, number, c)
+	return h.Host.UpsertComment(ctx, number, c)
 }
 
 // leaderReceiver wraps a receiver, and drops notifications once this service has lost the leadership.
@@ -192,7 +194,7 @@ type leaderReceiver struct {
 }
 
 func (r leaderReceiver) Send(ctx context.Context, n notify.Notice) error {
-	if r.elector.Deposed(ctx) {
+	if r.elector.IsDeposed(ctx) {
 		return nil
 	}
 	return r.Receiver.Send(ctx, n)

@@ -30,7 +30,7 @@ func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit
 // reuseOrAcquireLease returns the lease that the previous reconcile kept, or else acquires the lease in the state store.
 func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
 	s := r.service
-	if s.elector.Deposed(ctx) {
+	if s.elector.IsDeposed(ctx) {
 		return nil, context.Canceled
 	}
 	leaderLease, err := s.elector.Lease()
@@ -39,7 +39,7 @@ func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster,
 	}
 	if kept := s.leases.take(locationOf(c)); kept != nil && (kept.forCommit || commit == "") {
 		if commit != "" {
-			kept.For(commit)
+			kept.SetCommit(commit)
 		}
 		return kept.Lease, nil
 	} else if kept != nil { // it was acquired for a repair, without checkCommitOrder
@@ -83,7 +83,7 @@ func (r *repository) admitLease(ctx context.Context, c desired.Cluster, commit, 
 // source, its commit must be in this commit's history, because this mirror may not know a newer one. Within one source the commit
 // may move backwards, if the branch was reset.
 func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
-	newer, err := r.git.Overtaken(ctx, commit, before.Commit)
+	newer, err := r.git.IsSupersededBy(ctx, commit, before.Commit)
 	if newer {
 		why := condition.Of(condition.CommitOvertaken, "holder", before.Holder, "newer", fmt.Sprintf("%.10s", before.Commit), "commit", fmt.Sprintf("%.10s", commit))
 		return fmt.Errorf("%w: %w", lease.ErrHeld, condition.Fail(why))
@@ -91,12 +91,12 @@ func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, co
 	if err != nil || before.Source == "" || before.Source == r.sourceID() {
 		return err
 	}
-	if isAncestor, err := r.git.Holds(commit, before.Commit); err != nil || isAncestor {
+	if isAncestor, err := r.git.IsDescendant(commit, before.Commit); err != nil || isAncestor {
 		return err
 	}
 	return condition.Fail(condition.Of(condition.ServiceConflict, "holder", before.Holder, "commit", fmt.Sprintf("%.10s", before.Commit),
 		"source", strings.Join(strings.Fields(before.Source), " "), "lease", condition.Long{
-			Whole: "its lease: aws s3 rm " + topology.NoteURL(c.ConfigBase, c.Name+"/lease.json"), Short: "lease.json (quorate doctor prints the command)",
+			Whole: "its lease: aws s3 rm " + topology.DocumentURL(c.ConfigBase, c.Name+"/lease.json"), Short: "lease.json (quorate doctor prints the command)",
 		}))
 }
 

@@ -89,7 +89,7 @@ func (r *repository) listPauses(ctx context.Context, clusters map[string]desired
 	byStore := map[store][]desired.Cluster{}
 	versions := map[string]string{}
 	for _, c := range clusters {
-		key := store{r.service.access.AccountOf(c), topology.Beside(c.ConfigBase)}
+		key := store{r.service.access.AccountOf(c), topology.ParentFolder(c.ConfigBase)}
 		byStore[key] = append(byStore[key], desired.Cluster{Name: c.Name, Region: c.Region, ConfigBase: c.ConfigBase})
 	}
 	for _, sharing := range byStore {
@@ -220,7 +220,7 @@ func (s *Service) clusterStore(ctx context.Context, c desired.Cluster) (*state.S
 // pauses immediately.
 func (s *Service) onCommand(cluster string) {
 	if ref, _ := s.findCluster(cluster); ref != nil {
-		ref.schedule.Waits(cluster, 0)
+		ref.schedule.RequeueSoon(cluster, 0)
 		select {
 		case ref.pauseChanged <- struct{}{}:
 		default:

@@ -53,7 +53,7 @@ func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []s
 		return nil
 	}
 	changed := s.acceptCommit(ctx, commit, book)
-	if err := s.cfg.Promotion.Follow(ctx); err != nil {
+	if err := s.cfg.Promotion.SyncBaseline(ctx); err != nil {
 		s.cfg.Log.Error("cannot tell which rules are agreed to", "commit", commit.Hash, "error", err)
 	}
 	return changed
@@ -72,7 +72,7 @@ func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	if !s.cfg.Claimant.hasStaleClaims() && !retry || head.Hash == "" {
 		return nil
 	}
-	return s.acceptCommit(ctx, head, s.cfg.Promotion.Current())
+	return s.acceptCommit(ctx, head, s.cfg.Promotion.CurrentRulebook())
 }
 
 // acceptCommit reads the manifests of a commit, reports their problems, and makes the commit the controller's head. It returns
@@ -118,7 +118,7 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 
 	s.mu.Lock()
 	changed := s.replaceClusters(units, members)
-	before := s.cfg.Promotion.Current()
+	before := s.cfg.Promotion.CurrentRulebook()
 	s.units = units
 	changed = append(changed, s.acceptRules(commit, book)...)
 	s.markAffected(changed, before, book)
@@ -156,7 +156,7 @@ func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) er
 	for path, u := range units {
 		for _, c := range u.Clusters {
 			if others := owners[c.Name]; len(others) > 0 {
-				units[path] = units[path].Refuse(path, fmt.Sprintf("cluster %s is described in this repository and in %s; keep one", c.Name, strings.Join(others, " and ")))
+				units[path] = units[path].WithError(path, fmt.Sprintf("cluster %s is described in this repository and in %s; keep one", c.Name, strings.Join(others, " and ")))
 			}
 		}
 	}
@@ -174,7 +174,7 @@ func (s *controller) reportManifests(ctx context.Context, commit string, old, un
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}
 		if refused := units[path].Errors(); len(refused) > 0 {
-			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.Brief(refused)))
+			status.State, status.Description = commitstatus.Failure, commitstatus.Describe(condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(refused)))
 			for _, p := range refused {
 				s.cfg.Log.Error("problem", "at", p.String())
 			}
@@ -246,7 +246,7 @@ func (s *controller) replaceClusters(units map[string]manifests.Unit, members ma
 // scheduleDrift sets a cluster's own cron schedule for drift checks. If cron is empty or invalid, the cluster is checked together
 // with all others.
 func (s *controller) scheduleDrift(cluster, cron string) {
-	if err := s.cfg.Schedule.ChecksDrift(cluster, cron); err != nil {
+	if err := s.cfg.Schedule.SetDriftSchedule(cluster, cron); err != nil {
 		s.cfg.Log.Error("drift is checked with that of all others", "cluster", cluster, "error", err)
 	}
 }
@@ -257,7 +257,7 @@ func statusContext(path string) string {
 		return "root"
 	}
 	return strings.Map(func(r rune) rune {
-		if r == ' ' || !printable.Rune(r) {
+		if r == ' ' || !printable.IsPrintable(r) {
 			return '_'
 		}
 		return r

@@ -206,7 +206,7 @@ func (p *publisher) writeToStateStore(ctx context.Context, entry *publication, c
 	defer cancel()
 	store, err := s.access.ClusterStore(ctx, entry.storeTarget)
 	if err == nil {
-		err = state.Put(ctx, store, status.Document, doc)
+		err = state.Put(ctx, store, status.StoredFileName, doc)
 	}
 	if err != nil {
 		p.repo.log.Debug("cannot store the status", "cluster", current.Name, "error", err)

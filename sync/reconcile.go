@@ -57,9 +57,9 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	}
 	switch {
 	case result.Report.Status != nil:
-		s.health.Observed(c.Name, nil)
+		s.health.RecordObservation(c.Name, nil)
 	case !errors.Is(result.Err, lease.ErrHeld) && !errors.Is(result.Err, context.Canceled):
-		s.health.Observed(c.Name, result.Err)
+		s.health.RecordObservation(c.Name, result.Err)
 	}
 	return result
 }
@@ -132,7 +132,7 @@ func (r *repository) ConfirmCommit(ctx context.Context, commit string) error {
 	}
 	reason := condition.Of(condition.CommitSuperseded, "commit", fmt.Sprintf("%.10s", head))
 	if c := r.controller.Load(); c != nil && c.isRefused(head) {
-		reason = reason.By(condition.Author).Suffix(", which is refused; see its status")
+		reason = reason.WithActor(condition.Author).Suffix(", which is refused; see its status")
 	} else {
 		r.schedule.Wake("")
 	}
@@ -169,7 +169,7 @@ func (*repository) ConfirmsPlans() bool { return false }
 // onPlan shows a plan with changes in the UI, and calls the listener.
 func (s *Service) onPlan(p reconcile.Planned) {
 	if len(p.Plan.Changes) > 0 {
-		s.board.Planned(p.Render())
+		s.board.SetPlan(p.Render())
 	}
 	s.cfg.Listeners.OnPlan(p)
 }
@@ -177,7 +177,7 @@ func (s *Service) onPlan(p reconcile.Planned) {
 // onStep shows a step in the UI and logs it. Only finished steps are logged above debug level, because waits are logged once, at
 // the end of the reconcile.
 func (s *Service) onStep(cluster string, o apply.Outcome) {
-	s.board.Progress(cluster, auditStepOf(o, false))
+	s.board.UpdateStep(cluster, auditStepOf(o, false))
 	level := slog.LevelDebug
 	if o.State == apply.Done {
 		level = slog.LevelInfo

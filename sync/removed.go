@@ -45,8 +45,8 @@ func (s *controller) removedManifestStatus(ctx context.Context, c desired.Cluste
 	switch {
 	case err != nil:
 		return commitstatus.Error, commitstatus.Describe(apply.ReasonOf(err).Prefix("its manifest is gone, and whether its deletion was finished is unknown: "))
-	case planned.Gone():
-		return commitstatus.Success, planned.Ended()
+	case planned.IsDeleted():
+		return commitstatus.Success, planned.DescribeLeftovers()
 	}
 	return commitstatus.Failure, commitstatus.Describe(condition.Of(condition.DeletionUnfinished, "resources", len(planned.Plan.Changes), "instances", len(planned.Plan.Instances)))
 }

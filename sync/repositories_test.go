@@ -103,7 +103,7 @@ func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
 	}
 	main := part("", "")
 	main.pinned = []*repository{part("v1", ""), part("", strings.Repeat("a", 40))}
-	for _, e := range []host.Heard{
+	for _, e := range []host.WebhookEvent{
 		{Ref: "refs/heads/topic"}, {Ref: "refs/heads/v1"}, {Ref: ""}, {Ref: "main"},
 		{Number: 1},
 	} {
@@ -112,11 +112,11 @@ func TestAPushWakesOnlyWhoFollowsWhatMoved(t *testing.T) {
 	if got := woken(t, main); got != "..." {
 		t.Errorf("woken by what nobody follows: %s", got)
 	}
-	main.handleWebhook(host.Heard{Ref: "refs/heads/main"})
+	main.handleWebhook(host.WebhookEvent{Ref: "refs/heads/main"})
 	if got := woken(t, main); got != "w.." {
 		t.Errorf("the branch: %s", got)
 	}
-	main.handleWebhook(host.Heard{Ref: "refs/tags/v1"})
+	main.handleWebhook(host.WebhookEvent{Ref: "refs/tags/v1"})
 	if got := woken(t, main); got != ".w." {
 		t.Errorf("the tag: %s", got)
 	}

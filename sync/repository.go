@@ -107,8 +107,8 @@ func (s *Service) openRepository(cfg repositories.Repository, work, probes *queu
 	}
 	for i, p := range r.Pins {
 		ref := *r
-		ref.Git = p.At(r.Git)
-		ref.owns = p.Holds
+		ref.Git = p.ApplyTo(r.Git)
+		ref.owns = p.HasCluster
 		ref.pinned = nil
 		if err := ref.openRef(); err != nil {
 			return nil, err
@@ -120,7 +120,7 @@ func (s *Service) openRepository(cfg repositories.Repository, work, probes *queu
 	}
 	if len(r.Pins) > 0 {
 		r.owns = func(cluster string) bool {
-			return !slices.ContainsFunc(r.Pins, func(p repositories.Pin) bool { return p.Holds(cluster) })
+			return !slices.ContainsFunc(r.Pins, func(p repositories.Pin) bool { return p.HasCluster(cluster) })
 		}
 	}
 	return r, nil
@@ -220,7 +220,7 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 	follows := cmp.Or(r.Git.Branch, "main")
 	trusted := r.TrustedCommit
 	if r.Git.Tag != "" || r.Git.Commit != "" {
-		follows = r.Git.Follows()
+		follows = r.Git.DescribeRef()
 	}
 	if r.Git.Commit != "" {
 		trusted = "" // an operator who pins a commit trusts it
@@ -264,7 +264,7 @@ func (r *repository) allRefs() []*repository { return append([]*repository{r}, r
 // ref.
 func (r *repository) refTitle() string {
 	if r.isPinnedRef() {
-		return r.Name + " at " + r.Git.Follows()
+		return r.Name + " at " + r.Git.DescribeRef()
 	}
 	return r.Name
 }
@@ -291,7 +291,7 @@ func (r *repository) run(ctx context.Context) {
 // runController builds the controller of this ref, and runs it together with the health, pause and backup watchers until ctx
 // ends.
 func (r *repository) runController(ctx context.Context) {
-	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.Follows(), "path", r.Path)
+	r.log.Info("watching", "host", r.host.String(), "repository", r.git.String(), "follows", r.Git.DescribeRef(), "path", r.Path)
 	s := r.service
 	c := newController(controllerConfig{
 		Repository: r.git, Path: r.Path, Shard: r.shardConfig(), Own: r.owns, Claimant: r.claimant,
@@ -305,14 +305,14 @@ func (r *repository) runController(ctx context.Context) {
 			Rotation: cmp.Or(s.cfg.RotationInterval, time.Hour), FullCheck: cmp.Or(s.cfg.FullCheckInterval, 24*time.Hour),
 		},
 		OnResult: r.resultHandler(), //nolint:contextcheck // it has its own timeout
-		OnTurn:   func() { s.health.Turn(r.refTitle()) },
+		OnTurn:   func() { s.health.RecordLoopIteration(r.refTitle()) },
 		OnPoll: func(commit string, err error) {
-			s.health.Read(r.refTitle(), err)
+			s.health.RecordPoll(r.refTitle(), err)
 			r.publisher.setPolled(err)
 			s.cfg.Listeners.OnPoll(commit, err)
 		},
 		OnHead: func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string) {
-			s.board.Follow(r.refTitle(), r.describeCommit(commit.Hash), units, clusters...)
+			s.board.SetHead(r.refTitle(), r.describeCommit(commit.Hash), units, clusters...)
 			if commit.Hash != "" {
 				r.logUnsavedClaims(r.claims.releaseUnmanaged(r.refTitle(), clusters))
 			}
@@ -336,13 +336,13 @@ func (r *repository) runController(ctx context.Context) {
 }
 
 // handleWebhook forwards a webhook event to the pull request planner, and polls immediately if a followed ref was pushed.
-func (r *repository) handleWebhook(e host.Heard) {
+func (r *repository) handleWebhook(e host.WebhookEvent) {
 	if r.reviews != nil {
-		r.reviews.Hear(e)
+		r.reviews.HandleWebhook(e)
 	}
 	for _, ref := range r.allRefs() {
 		if e.Ref == ref.Git.Ref() && e.Ref != "" {
-			r.log.Info("heard of a push", "follows", ref.Git.Follows(), "commit", printable.Shorten(e.After, 40))
+			r.log.Info("heard of a push", "follows", ref.Git.DescribeRef(), "commit", printable.Shorten(e.After, 40))
 			ref.schedule.Wake("")
 		}
 	}
@@ -360,7 +360,7 @@ func (r *repository) validateWithKops(c desired.Cluster, refused bool) (desired.
 	if err != nil {
 		return c, nil
 	}
-	return bootfiles.Judge(ctx, kops, false, nil)(c, refused)
+	return bootfiles.NewValidator(ctx, kops, false, nil)(c, refused)
 }
 
 // notifyingPoster calls a listener before it posts each status.

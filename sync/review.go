@@ -98,15 +98,15 @@ func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Com
 	if err != nil || len(landings) == 0 {
 		return nil, err
 	}
-	if onBranch, err := r.proposals.Holds(base, applied); err == nil && onBranch {
+	if onBranch, err := r.proposals.IsDescendant(base, applied); err == nil && onBranch {
 		// If no commit has changed the cluster since, Landings returns the last earlier one, which is already applied.
-		if done, err := r.proposals.Holds(applied, landings[0].Hash); err != nil || done {
+		if done, err := r.proposals.IsDescendant(applied, landings[0].Hash); err != nil || done {
 			return nil, err
 		}
 	}
 	var commits []review.Commit
 	for _, l := range landings {
-		author, subject, err := r.proposals.About(l.Hash)
+		author, subject, err := r.proposals.AuthorAndSubject(l.Hash)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +148,7 @@ const maxPullRequestClients = 100
 // planPullRequest computes the plan for a cluster of a pull request. It fails unless trustedStore is set, which means that the
 // base branch names the same state store.
 func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider, c desired.Cluster, trustedStore bool, live reconcile.LiveFacts, managed func() []desired.Claims) (reconcile.Planned, error) {
-	provider.Trim(maxPullRequestClients)
+	provider.TrimClients(maxPullRequestClients)
 	planner, err := provider.Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err
@@ -159,7 +159,7 @@ func (s *Service) planPullRequest(ctx context.Context, provider *access.Provider
 		planner.UseLiveFacts(ctx, live)
 		return planner.Plan(ctx, c)
 	}
-	if len(c.Elsewhere()) > 0 {
+	if len(c.CustomStores()) > 0 {
 		return reconcile.Planned{}, fmt.Errorf("no merged manifest names all of the configBase, keyStore and secretStore of %s, so none is read; plan it with quorate plan", c.Name)
 	}
 	return reconcile.Planned{}, fmt.Errorf("no merged manifest names the state store of %s, so it is not read; merge its address into %s first: stateStore: %s",
@@ -210,7 +210,7 @@ func (r *repository) describeStatus(cluster string) string {
 		return cluster + " is not managed by this service"
 	}
 	var text strings.Builder
-	_ = statustext.Details(&text, ref.publisher.currentStatus(cluster), r.service.access.Now()) // it writes to memory
+	_ = statustext.WriteDetails(&text, ref.publisher.currentStatus(cluster), r.service.access.Now()) // it writes to memory
 	return text.String()
 }
 

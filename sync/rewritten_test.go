@@ -20,13 +20,13 @@ import (
 type lineage map[string]string
 
 func (l lineage) Since(older, newer string) (gitrepo.History, error) {
-	holds, err := l.Holds(newer, older)
+	holds, err := l.IsDescendant(newer, older)
 	return gitrepo.History{Descends: holds}, err
 }
 
 func (lineage) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-func (l lineage) Holds(commit, older string) (bool, error) {
+func (l lineage) IsDescendant(commit, older string) (bool, error) {
 	return commit == older || strings.Contains(l[commit[:1]], older[:1]), nil
 }
 

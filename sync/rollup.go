@@ -55,7 +55,7 @@ func rulesChangedFor(path string, before, now promotion.Rulebook) bool {
 	if before.Text == now.Text {
 		return false
 	}
-	return len(before.Problems)+len(now.Problems) > 0 || !before.Rules.Alike(path, now.Rules, path)
+	return len(before.Problems)+len(now.Problems) > 0 || !before.Rules.EqualForPath(path, now.Rules, path)
 }
 
 // shouldPostStatus reports whether a cluster gets its own status on a commit, and remembers the commit if so. It does if
@@ -181,10 +181,10 @@ func summarizeStates(states map[string]commitstatus.State) (commitstatus.State, 
 		worst = worseState(worst, states[name])
 	}
 	if len(failed) > 0 {
-		parts = append(parts, "needs attention: "+printable.Some(failed, 2, ", "))
+		parts = append(parts, "needs attention: "+printable.JoinFirst(failed, 2, ", "))
 	}
 	if len(pending) > 0 {
-		parts = append(parts, "not applied yet: "+printable.Some(pending, 2, ", "))
+		parts = append(parts, "not applied yet: "+printable.JoinFirst(pending, 2, ", "))
 	}
 	if n := len(states) - len(failed) - len(pending); n > 0 {
 		parts = append(parts, printable.Count(n, "cluster")+" up to date")

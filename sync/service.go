@@ -157,8 +157,8 @@ func New(cfg Config) (*Service, error) {
 	}
 	cfg.Access.ReadOnly = cfg.PlanOnly
 	onAnswer := cfg.Access.OnAnswer
-	cfg.Access.OnAnswer = func(a awsapi.Answer) {
-		s.metrics.Called(a.Service, a.Operation, a.Throttled)
+	cfg.Access.OnAnswer = func(a awsapi.RequestOutcome) {
+		s.metrics.RecordAWSCall(a.Service, a.Operation, a.Throttled)
 		for _, l := range a.Limits {
 			s.metrics.RecordRateLimit(l.Account, l.Region, l.Family, l.PerSecond, l.Waited)
 		}

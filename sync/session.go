@@ -64,8 +64,8 @@ func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease, Memo: last.Memo, Waited: true})
 }
 
-// Calls returns the number of AWS requests that the service has sent.
-func (s *Service) Calls() int { return s.access.Calls() }
+// AWSRequestCount returns the number of AWS requests that the service has sent.
+func (s *Service) AWSRequestCount() int { return s.access.AWSRequestCount() }
 
 // Planner returns a planner for the cluster. It takes no lease, and is also used to start restores.
 func (s *Service) Planner(ctx context.Context, c desired.Cluster) (reconcile.Planner, error) {

@@ -45,9 +45,9 @@ func (r *repository) shardConfig() *promotion.Shard {
 		return nil
 	}
 	return &promotion.Shard{
-		Folder: r.Path, Follows: r.Git.Follows(), Name: cfg.Shard, Heartbeat: pollsPerHeartbeat * cmp.Or(cfg.Schedule.Poll, 30*time.Second),
+		Folder: r.Path, Follows: r.Git.DescribeRef(), Name: cfg.Shard, Heartbeat: pollsPerHeartbeat * cmp.Or(cfg.Schedule.Poll, 30*time.Second),
 		Write: func(ctx context.Context, change func(*gitrepo.Notes) error) error {
-			if r.service.elector.Deposed(ctx) {
+			if r.service.elector.IsDeposed(ctx) {
 				return context.Canceled
 			}
 			return r.git.WriteNotes(ctx, promotion.ShardsRef, change)
@@ -78,7 +78,7 @@ func (s *controller) exchangeReports(ctx context.Context) error {
 // It adds an error to each of them that duplicates a cluster of another folder.
 func (s *controller) readForeignClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) (map[string]promotion.Cluster, error) {
 	shard := s.cfg.Shard
-	if shard == nil || !shard.Declared() && book.Text == "" {
+	if shard == nil || !shard.IsNamed() && book.Text == "" {
 		return nil, nil
 	}
 	units, err := s.repoManifests.At(commit, book.Rules.StateStore)
@@ -120,7 +120,7 @@ func refuseDuplicates(own map[string]manifests.Unit, duplicates map[string]desir
 
 // movedTo returns the folder of a cluster that another shard now manages, or "" for any other cluster. The caller must hold s.mu.
 func (s *controller) movedTo(cluster string) string {
-	if c := s.foreign[cluster]; c.Digest != "" && s.cfg.Shard.Declared() {
+	if c := s.foreign[cluster]; c.Digest != "" && s.cfg.Shard.IsNamed() {
 		return c.Unit
 	}
 	return ""
@@ -160,9 +160,9 @@ func withShard(h host.Host, shard string) host.Host {
 	return shardHost{h, shard}
 }
 
-func (h shardHost) Keep(ctx context.Context, number int, c host.StickyComment) error {
+func (h shardHost) UpsertComment(ctx context.Context, number int, c host.StickyComment) error {
 	c.Name += shardSeparator + h.shard
-	return h.Host.Keep(ctx, number, c)
+	return h.Host.UpsertComment(ctx, number, c)
 }
 
 func (h shardHost) StickyComments(ctx context.Context, number int) (map[string]host.Comment, error) {

@@ -33,7 +33,7 @@ func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (git
 			head.Previous = before // refused commits in between were never accepted
 		}
 		if a.InForce && before != head.Hash {
-			s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Success, Description: a.Praise(before)})
+			s.postStatus(ctx, commitstatus.Status{Commit: head.Hash, Context: "quorate/signatures", State: commitstatus.Success, Description: a.Describe(before)})
 		}
 		return head, true
 	}
@@ -63,7 +63,7 @@ func (s *controller) findDroppedHead(head gitrepo.Commit) string {
 		return ""
 	}
 	last := s.cfg.Signatures.Anchor.Commit
-	if isAncestor, err := s.cfg.Signatures.Histories.Holds(head.Hash, last); err != nil || isAncestor {
+	if isAncestor, err := s.cfg.Signatures.Histories.IsDescendant(head.Hash, last); err != nil || isAncestor {
 		return "" // verifyCommit runs into the same error, and reports it
 	}
 	return last

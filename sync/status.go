@@ -101,7 +101,7 @@ const maxDigestCommits = 8
 
 // digestAt returns the digest of a cluster's manifests at a commit, or "" if they can no longer be read.
 func (s *controller) digestAt(commit, cluster string) string {
-	store := s.cfg.Promotion.Current().Rules.StateStore
+	store := s.cfg.Promotion.CurrentRulebook().Rules.StateStore
 	cache := &s.digests
 	key := [2]string{commit, store}
 	cache.mu.Lock()

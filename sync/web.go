@@ -11,8 +11,8 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -85,30 +85,30 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	}
 	for _, copied := range facts.Copies {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
-			s.metrics.Backup(c.Name, copied.Etcd, slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare))
+			s.metrics.SetBackupTime(c.Name, copied.Etcd, slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare))
 		}
 	}
-	for kind, end := range facts.Ends() {
-		s.metrics.Certificate(c.Name, kind, end)
+	for kind, end := range facts.EarliestExpiries() {
+		s.metrics.SetCertificateExpiry(c.Name, kind, end)
 	}
 }
 
 // showStandby shows in the health probes and the metrics that another service leads. reason says why this service is not ready;
 // it is empty if the service is ready.
 func (s *Service) showStandby(reason string) {
-	s.health.StandBy(reason)
-	s.metrics.Leads(false)
+	s.health.SetStandby(reason)
+	s.metrics.SetLeader(false)
 }
 
 // showLeading shows in the health probes and the metrics that this service leads, and loads the earlier reconciles into the UI.
 func (s *Service) showLeading(repos []*repository) {
-	s.health.Begin()
-	s.metrics.Leads(true)
+	s.health.SetLeading()
+	s.metrics.SetLeader(true)
 	var spools []metrics.Spool
 	for _, r := range repos {
 		spools = append(spools, r.spool)
 	}
-	s.metrics.Watch(spools...)
+	s.metrics.SetSpools(spools...)
 	if err := s.board.Open(); err != nil {
 		s.log.Warn("the UI may lack earlier reconciles", "error", err)
 	}
@@ -120,7 +120,7 @@ func (r *repository) newAuditRecorder() audit.Recorder {
 	if r.service.cfg.PlanOnly {
 		return nil
 	}
-	return rolloutRecorder{r.service.board.Trail(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject }), r.rollouts}
+	return rolloutRecorder{r.service.board.WrapRecorder(r.auditLog, func(commit string) string { return r.describeCommit(commit).Subject }), r.rollouts}
 }
 
 // reportAuditPush shows in the UI, the API and the metrics how the last push of the audit log ended.
@@ -138,7 +138,7 @@ func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 	if s.cfg.Web.PublicURL == nil {
 		return next
 	}
-	return web.Linked{Next: next, Public: s.cfg.Web.PublicURL}
+	return web.LinkingPoster{Next: next, Public: s.cfg.Web.PublicURL}
 }
 
 // publishPlan stores the page of a pull request's plan. It returns the public URLs of the plan for this cluster and of the plans
@@ -147,11 +147,11 @@ func (s *Service) publishPlan(p render.Page) (clusterURL, overviewURL string) {
 	if s.cfg.Web.Address == "" {
 		return "", ""
 	}
-	s.plans.Keep(p)
+	s.plans.Save(p)
 	if s.cfg.Web.PublicURL == nil {
 		return "", ""
 	}
-	return web.PlanPages(s.cfg.Web.PublicURL, p.Head, p.Cluster)
+	return web.PlanPageURLs(s.cfg.Web.PublicURL, p.Head, p.Cluster)
 }
 
 // describeCommit returns the author and subject of a commit for the UI. They are empty if they cannot be read.
@@ -159,6 +159,6 @@ func (r *repository) describeCommit(commit string) web.Commit {
 	if commit == "" {
 		return web.Commit{} // return early, to avoid waiting for a mirror that is being fetched
 	}
-	author, subject, _ := r.git.About(commit)
+	author, subject, _ := r.git.AuthorAndSubject(commit)
 	return web.Commit{Hash: commit, Subject: subject, Author: author}
 }

@@ -15,8 +15,8 @@ type BootFile struct {
 	Content string `json:"content"`
 }
 
-// Configures reports whether the file is the nodeup configuration, whose hash instances verify at boot.
-func (f BootFile) Configures() bool { return strings.HasSuffix(f.Path, "/nodeupconfig.yaml") }
+// IsNodeupConfig reports whether the file is the nodeup configuration, whose hash instances verify at boot.
+func (f BootFile) IsNodeupConfig() bool { return strings.HasSuffix(f.Path, "/nodeupconfig.yaml") }
 
 // Hash returns the file's SHA-256 in base64, the format used in user data.
 func (f BootFile) Hash() string {
@@ -24,11 +24,11 @@ func (f BootFile) Hash() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// Boots reports whether the group's nodeup configuration has the hash that its user data expects. If it does not, new instances
+// HasMatchingBootConfig reports whether the group's nodeup configuration has the hash that its user data expects. If it does not, new instances
 // wait indefinitely for a matching configuration.
-func (g AutoScalingGroup) Boots() bool {
+func (g AutoScalingGroup) HasMatchingBootConfig() bool {
 	for _, f := range g.BootFiles {
-		if f.Configures() && g.BootHash != "" && g.BootHash != f.Hash() {
+		if f.IsNodeupConfig() && g.BootHash != "" && g.BootHash != f.Hash() {
 			return false
 		}
 	}
@@ -39,7 +39,7 @@ func (g AutoScalingGroup) Boots() bool {
 // there is none.
 func BootVersion(files []BootFile) string {
 	for _, f := range files {
-		if !f.Configures() {
+		if !f.IsNodeupConfig() {
 			continue
 		}
 		for line := range strings.Lines(f.Content) {
@@ -57,7 +57,7 @@ func BootKeypairID(files []BootFile, keyset string) string {
 	for _, f := range files {
 		_, section, _ := strings.Cut("\n"+f.Content, "\nKeypairIDs:\n")
 		for line := range strings.Lines(section) {
-			if !f.Configures() || !strings.HasPrefix(line, " ") {
+			if !f.IsNodeupConfig() || !strings.HasPrefix(line, " ") {
 				break
 			}
 			if id, found := strings.CutPrefix(strings.TrimSpace(line), keyset+":"); found {

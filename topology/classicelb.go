@@ -72,8 +72,8 @@ type Replaces struct {
 // Tag returns the value for [TagReplaces]: NAME@TIME, using only characters that AWS allows in tags.
 func (r Replaces) Tag() string { return r.AWSName + "@" + r.Since.UTC().Format(time.RFC3339) }
 
-// ParseReplaces parses the value of [TagReplaces]. ok is false if the value does not have the format of [Replaces.Tag].
-func ParseReplaces(tag string) (r Replaces, ok bool) {
+// ParseReplacesTag parses the value of [TagReplaces]. ok is false if the value does not have the format of [Replaces.Tag].
+func ParseReplacesTag(tag string) (r Replaces, ok bool) {
 	name, since, found := strings.Cut(tag, "@")
 	at, err := time.Parse(time.RFC3339, since)
 	return Replaces{name, at}, found && err == nil

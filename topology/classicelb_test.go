@@ -10,11 +10,11 @@ func TestTheNoteOfATakeoverIsReadAsItWasWritten(t *testing.T) {
 	if got := written.Tag(); got != "api-ha-example-com-9e692d@2026-08-06T12:00:00Z" {
 		t.Errorf("written as %q", got)
 	}
-	if read, ok := ParseReplaces(written.Tag()); !ok || read != written {
+	if read, ok := ParseReplacesTag(written.Tag()); !ok || read != written {
 		t.Errorf("read as %+v, %t", read, ok)
 	}
 	for _, strange := range []string{"", "api", "api@", "api@yesterday", "2026-08-06T12:00:00Z"} {
-		if read, ok := ParseReplaces(strange); ok {
+		if read, ok := ParseReplacesTag(strange); ok {
 			t.Errorf("%q is taken for %+v", strange, read)
 		}
 	}

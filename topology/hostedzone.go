@@ -27,19 +27,19 @@ func (z HostedZone) Encloses(record string) bool {
 	return record == z.Name || strings.HasSuffix(record, "."+z.Name)
 }
 
-// UnknownZone is the placeholder for the cluster's hosted zone ID in IAM policies. It is not a valid zone ID, so a policy that
+// ZoneIDPlaceholder is the placeholder for the cluster's hosted zone ID in IAM policies. It is not a valid zone ID, so a policy that
 // still contains it grants access to no zone.
-const UnknownZone = "{hosted-zone}"
+const ZoneIDPlaceholder = "{hosted-zone}"
 
 // ZoneARN is the suffix of the hosted zone's ARN in a desired policy; see [WithZone].
-const ZoneARN = "route53:::hostedzone/" + UnknownZone
+const ZoneARN = "route53:::hostedzone/" + ZoneIDPlaceholder
 
 // NeedsZone reports whether a policy document contains the hosted zone placeholder.
 func NeedsZone(document string) bool { return strings.Contains(document, ZoneARN) }
 
 // WithZone replaces the hosted zone placeholder in a desired policy with the zone ID.
 func WithZone(document, id string) string {
-	return strings.ReplaceAll(document, ZoneARN, strings.ReplaceAll(ZoneARN, UnknownZone, id))
+	return strings.ReplaceAll(document, ZoneARN, strings.ReplaceAll(ZoneARN, ZoneIDPlaceholder, id))
 }
 
 // WithoutZone replaces the zone ID in an observed policy with the placeholder. It is the inverse of [WithZone].

@@ -50,13 +50,13 @@ func (m Instance) InService() bool {
 	return m.State == "running" && m.Lifecycle == "InService" && m.Healthy
 }
 
-// Warm reports whether the instance is in, or is entering, its group's warm pool. Such an instance is not a node and does not
+// IsInWarmPool reports whether the instance is in, or is entering, its group's warm pool. Such an instance is not a node and does not
 // count towards the group's capacity.
-func (m Instance) Warm() bool { return strings.HasPrefix(m.Lifecycle, "Warmed:") }
+func (m Instance) IsInWarmPool() bool { return strings.HasPrefix(m.Lifecycle, "Warmed:") }
 
-// Gone reports whether the instance is terminating, stopping or detaching, or has terminated or stopped.
-func (m Instance) Gone() bool {
-	if m.Warm() { // being stopped is normal in a warm pool
+// IsGone reports whether the instance is terminating, stopping or detaching, or has terminated or stopped.
+func (m Instance) IsGone() bool {
+	if m.IsInWarmPool() { // being stopped is normal in a warm pool
 		return strings.HasPrefix(m.Lifecycle, "Warmed:Terminat") || m.State == "shutting-down" || m.State == "terminated"
 	}
 	switch m.State {
@@ -82,7 +82,7 @@ const TagEtcdVersions = "quorate.dev/etcd-versions"
 // resized. Its value is the previous size in GiB. The file system keeps that size until another instance mounts the volume.
 const TagMountedSize = "quorate.dev/mounted-size/"
 
-// Members returns the instances of a group that are neither gone nor in its warm pool.
-func Members(group Ref, instances []Instance) []Instance {
-	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.Gone() || m.Warm() })
+// ActiveInstances returns the instances of a group that are neither gone nor in its warm pool.
+func ActiveInstances(group Ref, instances []Instance) []Instance {
+	return slices.DeleteFunc(slices.Clone(instances), func(m Instance) bool { return m.Group != group || m.IsGone() || m.IsInWarmPool() })
 }

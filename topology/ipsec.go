@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// If the [CiliumPassword] secret exists, kops copies it into the Cilium addon and writes the addon's hash to the [Channel]. A
+// If the [CiliumPassword] secret exists, kops copies it into the Cilium addon and writes the addon's hash to the [BootstrapChannel]. A
 // topology never contains these IPsec keys. The desired and observed topologies both have a placeholder, and the step that
 // writes either file substitutes the real keys.
 const (
@@ -15,10 +15,10 @@ const (
 	CiliumPassword = "secrets/ciliumpassword"
 	// CiliumFolder is the state store folder of the Cilium addon.
 	CiliumFolder = "addons/networking.cilium.io/"
-	// IPsecStandIn is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the placeholder
+	// IPsecPlaceholder is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the placeholder
 	// in the addon.
-	IPsecStandIn = "keys: not-shown"
-	NoIPsecKeys  = "stringData:\n  " + IPsecStandIn + "\n"
+	IPsecPlaceholder = "keys: not-shown"
+	NoIPsecKeys      = "stringData:\n  " + IPsecPlaceholder + "\n"
 )
 
 var ipsecKeys = regexp.MustCompile(`(?m)^stringData:.*\n(?:\n* .*\n)*`)

@@ -10,8 +10,8 @@ const (
 	TagHalted = "quorate.dev/halted"
 	// TagRolledFrom is set on a group that is rolling, until the new launch template is proven to work for it.
 	TagRolledFrom = "quorate.dev/rolled-from"
-	// TagEnded is set on a group after Quorate has terminated one of its instances for failing to recover.
-	TagEnded = "quorate.dev/ended"
+	// TagTerminated is set on a group after Quorate has terminated one of its instances for failing to recover.
+	TagTerminated = "quorate.dev/ended"
 	// TagUnhealthy is set on a group whose instance was ready earlier and has become unhealthy.
 	TagUnhealthy = "quorate.dev/unhealthy"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
@@ -22,9 +22,9 @@ const (
 )
 
 // MarkTags lists the marks that record rollouts and repairs, sorted.
-var MarkTags = []string{TagEnded, TagHalted, TagRolledFrom, TagUnhealthy}
+var MarkTags = []string{TagTerminated, TagHalted, TagRolledFrom, TagUnhealthy}
 
-// IsMark reports whether key is one of the tags in which Quorate records its own progress.
-func IsMark(key string) bool {
+// IsMarkTag reports whether key is one of the tags in which Quorate records its own progress.
+func IsMarkTag(key string) bool {
 	return key == TagApplied || key == TagSuspended || slices.Contains(MarkTags, key)
 }

@@ -37,8 +37,8 @@ const (
 // IsZero reports whether there is no policy. A policy always has a strategy.
 func (m MixedInstances) IsZero() bool { return m.OnDemandStrategy == "" }
 
-// OnDemand returns how many of n instances are on-demand. Like AWS, it rounds up.
-func (m MixedInstances) OnDemand(n int) int {
+// OnDemandCount returns how many of n instances are on-demand. Like AWS, it rounds up.
+func (m MixedInstances) OnDemandCount(n int) int {
 	if m.IsZero() || n <= m.OnDemandBase {
 		return n
 	}

@@ -19,8 +19,8 @@ const MaxLoadBalancerName = 32
 // suffix.
 func IAMName(text string) string { return truncateName(text, maxIAMName) }
 
-// IsCutName reports whether a role name may have been truncated by [IAMName].
-func IsCutName(name string) bool { return len(name) == maxIAMName }
+// IsTruncatedIAMName reports whether a role name may have been truncated by [IAMName].
+func IsTruncatedIAMName(name string) bool { return len(name) == maxIAMName }
 
 // LoadBalancerName returns kops's AWS name for a load balancer or target group. kops always appends the hash, even if the name
 // is short enough.
@@ -35,8 +35,8 @@ func HashedName(text string, limit int) string {
 	return text[:keep] + "-" + nameHash(text)
 }
 
-// Minor returns the minor number of a Kubernetes version, such as 34 for v1.34.2. ok is false if the version cannot be parsed.
-func Minor(version string) (minor int, ok bool) {
+// MinorVersion returns the minor number of a Kubernetes version, such as 34 for v1.34.2. ok is false if the version cannot be parsed.
+func MinorVersion(version string) (minor int, ok bool) {
 	text, ok := strings.CutPrefix(strings.TrimPrefix(version, "v"), "1.")
 	if !ok {
 		return 0, false

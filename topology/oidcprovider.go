@@ -28,5 +28,5 @@ func (p OIDCProvider) Ref() Ref { return OIDCProviderRef(p.Issuer) }
 
 var s3Region = regexp.MustCompile(`\b(s3\.(?:dualstack\.)?)[a-z0-9-]+(\.amazonaws\.)`)
 
-// InAnyRegion replaces the region in an S3 issuer URL with *, because a manifest does not specify a bucket's region.
-func InAnyRegion(issuer string) string { return s3Region.ReplaceAllString(issuer, "$1*$2") }
+// WithWildcardRegion replaces the region in an S3 issuer URL with *, because a manifest does not specify a bucket's region.
+func WithWildcardRegion(issuer string) string { return s3Region.ReplaceAllString(issuer, "$1*$2") }

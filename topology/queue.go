@@ -9,7 +9,7 @@ type Queue struct {
 	// Retention is the message retention period in seconds.
 	Retention int `json:"retention"`
 	// Policy is the queue's access policy as canonical JSON. The queue's ARN in it has no account ID, because manifests do not
-	// know the account; see [Queue.PolicyIn].
+	// know the account; see [Queue.PolicyForAccount].
 	Policy    string    `json:"policy"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`
@@ -17,12 +17,12 @@ type Queue struct {
 
 func (q Queue) Ref() Ref { return Ref{KindQueue, q.Name} }
 
-// PolicyIn returns the policy with the account ID inserted into the queue's ARN.
-func (q Queue) PolicyIn(account string) string {
+// PolicyForAccount returns the policy with the account ID inserted into the queue's ARN.
+func (q Queue) PolicyForAccount(account string) string {
 	return strings.ReplaceAll(q.Policy, "::"+q.Name, ":"+account+":"+q.Name)
 }
 
-// PolicyWithoutAccount is the inverse of [Queue.PolicyIn].
+// PolicyWithoutAccount is the inverse of [Queue.PolicyForAccount].
 func PolicyWithoutAccount(policy, queue, account string) string {
 	return strings.ReplaceAll(policy, ":"+account+":"+queue, "::"+queue)
 }

@@ -13,22 +13,22 @@ type Resource interface {
 	Ref() Ref
 }
 
-// Owner returns the Ownership field of a resource.
-func Owner(r Resource) Ownership {
+// OwnershipOf returns the Ownership field of a resource.
+func OwnershipOf(r Resource) Ownership {
 	return reflect.ValueOf(r).FieldByName("Ownership").Interface().(Ownership)
 }
 
-// Labels returns the Tags field of a resource, or nil if its kind has no tags.
-func Labels(r Resource) Tags {
+// TagsOf returns the Tags field of a resource, or nil if its kind has no tags.
+func TagsOf(r Resource) Tags {
 	if tags := reflect.ValueOf(r).FieldByName("Tags"); tags.IsValid() {
 		return tags.Interface().(Tags)
 	}
 	return nil
 }
 
-// Needs returns all references in a resource, sorted. These must exist before the resource can be created. Each one is either
+// Dependencies returns all references in a resource, sorted. These must exist before the resource can be created. Each one is either
 // in the same topology or of [KindGiven].
-func Needs(r Resource) []Ref { return SortRefs(collectRefs(reflect.ValueOf(r))) }
+func Dependencies(r Resource) []Ref { return SortRefs(collectRefs(reflect.ValueOf(r))) }
 
 // collectRefs returns the non-zero references in v, searching slices and exported struct fields recursively.
 func collectRefs(v reflect.Value) (refs []Ref) {

@@ -49,8 +49,8 @@ const DefaultSnapshotMaxAge = 30 * time.Minute
 
 // Relaxes reports whether u allows a rollout or repair of a group of the given size to do anything that earlier did not.
 func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
-	_, unavailable := u.Pace(size)
-	_, earlierUnavailable := earlier.Pace(size)
+	_, unavailable := u.SurgeAndUnavailable(size)
+	_, earlierUnavailable := earlier.SurgeAndUnavailable(size)
 	isNewlyIgnored := func(id string) bool { return !slices.Contains(earlier.IgnoreHealth, id) }
 	isNewRollTime := func(at time.Time) bool { return !slices.ContainsFunc(earlier.RollAt, at.Equal) }
 	switch {
@@ -88,28 +88,28 @@ type Count struct {
 	Percent bool `json:"percent,omitzero"`
 }
 
-// Up returns the number of instances for a group of the given size. It rounds a percentage up, as kops does for maxSurge.
-func (c Count) Up(size int) int {
+// RoundUp returns the number of instances for a group of the given size. It rounds a percentage up, as kops does for maxSurge.
+func (c Count) RoundUp(size int) int {
 	if !c.Percent {
 		return c.N
 	}
 	return (c.N*size + 99) / 100
 }
 
-// Down returns the number of instances for a group of the given size. It rounds a percentage down, as kops does for
+// RoundDown returns the number of instances for a group of the given size. It rounds a percentage down, as kops does for
 // maxUnavailable.
-func (c Count) Down(size int) int {
+func (c Count) RoundDown(size int) int {
 	if !c.Percent {
 		return c.N
 	}
 	return c.N * size / 100
 }
 
-// Pace returns MaxSurge and MaxUnavailable as numbers of instances for a group of the given size. If both are zero, unavailable
+// SurgeAndUnavailable returns MaxSurge and MaxUnavailable as numbers of instances for a group of the given size. If both are zero, unavailable
 // is 1 so that the update can make progress.
-func (u RollingUpdate) Pace(size int) (surge, unavailable int) {
-	surge = u.MaxSurge.Up(size)
-	unavailable = u.MaxUnavailable.Down(size)
+func (u RollingUpdate) SurgeAndUnavailable(size int) (surge, unavailable int) {
+	surge = u.MaxSurge.RoundUp(size)
+	unavailable = u.MaxUnavailable.RoundDown(size)
 	if surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}

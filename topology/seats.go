@@ -2,12 +2,12 @@ package topology
 
 import "slices"
 
-// SeatsOf assigns the etcd volumes in t to control-plane groups. The instance of each group mounts one volume per etcd cluster
+// EtcdVolumesByGroup assigns the etcd volumes in t to control-plane groups. The instance of each group mounts one volume per etcd cluster
 // from its own zone.
 //
 // A zone can have several groups, so attachments take precedence: attachedGroup returns the group of the instance that a volume
 // is attached to, or zero. An unattached volume goes to the first group in its zone that has no volume of that etcd cluster.
-func SeatsOf(t Topology, attachedGroup func(Volume) Ref) map[Ref][]Volume {
+func EtcdVolumesByGroup(t Topology, attachedGroup func(Volume) Ref) map[Ref][]Volume {
 	byGroup := map[Ref][]Volume{}
 	var unattached []Volume
 	for _, v := range EtcdVolumes(t) {

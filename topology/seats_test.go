@@ -47,7 +47,7 @@ func TestVolumesTellWhichMembersAnInstanceCarries(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := map[string][]string{}
-			for group, volumes := range topology.SeatsOf(all, func(v topology.Volume) topology.Ref {
+			for group, volumes := range topology.EtcdVolumesByGroup(all, func(v topology.Volume) topology.Ref {
 				if c.holds[v.Name] == "" {
 					return topology.Ref{}
 				}

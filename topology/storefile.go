@@ -22,9 +22,9 @@ type StoreFile struct {
 	Ownership  Ownership `json:"ownership"`
 }
 
-// Channel is the path of the bootstrap channel, which lists the addons. The control plane applies an addon when its hash in the
+// BootstrapChannel is the path of the bootstrap channel, which lists the addons. The control plane applies an addon when its hash in the
 // channel changes.
-const Channel = "addons/bootstrap-channel.yaml"
+const BootstrapChannel = "addons/bootstrap-channel.yaml"
 
 // KopsVersionFile is the path of the file that records which kops version wrote the state store.
 const KopsVersionFile = "kops-version.txt"
@@ -41,9 +41,9 @@ func StoreURL(base string, overrides map[string]string, path string) string {
 	return base + "/" + path
 }
 
-// Beside returns the parent of a cluster's folder. Quorate stores its own documents in .quorate there, because kops refuses to
+// ParentFolder returns the parent of a cluster's folder. Quorate stores its own documents in .quorate there, because kops refuses to
 // delete a cluster whose folder contains unknown files.
-func Beside(folder string) string {
+func ParentFolder(folder string) string {
 	folder = strings.TrimRight(folder, "/")
 	if i := strings.LastIndex(folder, "/"); i > 0 && folder[i-1] != '/' {
 		return folder[:i]
@@ -51,8 +51,8 @@ func Beside(folder string) string {
 	return folder // already the root of a bucket
 }
 
-// NoteURL returns the URL of one of Quorate's own documents, given the cluster's folder and the document's key. The keys of a
+// DocumentURL returns the URL of one of Quorate's own documents, given the cluster's folder and the document's key. The keys of a
 // cluster's documents start with the cluster name.
-func NoteURL(folder, key string) string { return Beside(folder) + "/.quorate/" + key }
+func DocumentURL(folder, key string) string { return ParentFolder(folder) + "/.quorate/" + key }
 
 func (f StoreFile) Ref() Ref { return Ref{KindStoreFile, f.Path} }

@@ -22,9 +22,9 @@ func (s StoreSecret) Keyset() string {
 // "quorate secret encryptionconfig".
 const EncryptionConfig = "secrets/encryptionconfig"
 
-// Public returns the name under which the secret's public part is stored: the certificates of a keyset, or the digest of
+// PublicPartName returns the name under which the secret's public part is stored: the certificates of a keyset, or the digest of
 // [EncryptionConfig]. It returns "" for other secrets.
-func (s StoreSecret) Public() string {
+func (s StoreSecret) PublicPartName() string {
 	if s.Path == EncryptionConfig {
 		return "encryptionconfig"
 	}
@@ -34,8 +34,8 @@ func (s StoreSecret) Public() string {
 // legacyKeysetNames maps keyset names to their names in old state stores. kops reads both.
 var legacyKeysetNames = map[string]string{"kubernetes-ca": "ca", "service-account": "master"}
 
-// Places returns the paths at which a state store may have the secret: Path, followed by the legacy path if there is one.
-func (s StoreSecret) Places() []string {
+// CandidatePaths returns the paths at which a state store may have the secret: Path, followed by the legacy path if there is one.
+func (s StoreSecret) CandidatePaths() []string {
 	paths := []string{s.Path}
 	if legacy := legacyKeysetNames[s.Keyset()]; legacy != "" {
 		paths = append(paths, strings.Replace(s.Path, "/"+s.Keyset()+"/", "/"+legacy+"/", 1))

@@ -31,7 +31,7 @@ func New(resources ...Resource) (Topology, error) {
 	}
 	slices.SortFunc(t.refs, CompareRefs)
 	for ref, r := range t.All() {
-		for _, need := range Needs(r) {
+		for _, need := range Dependencies(r) {
 			if _, ok := t.byRef[need]; !ok && need.Kind != KindGiven {
 				problems = append(problems, fmt.Errorf("%s needs %s, which is not there", ref, need))
 			}

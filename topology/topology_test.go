@@ -74,10 +74,10 @@ func TestEveryKindNeedsOnlyEarlierKinds(t *testing.T) {
 		LaunchTemplate{KeyPair: ref(KindKeyPair), InstanceProfile: ref(KindInstanceProfile), SecurityGroups: []Ref{ref(KindSecurityGroup)}},
 		AutoScalingGroup{LaunchTemplate: ref(KindLaunchTemplate), Subnets: []Ref{ref(KindSubnet)}, TargetGroups: []Ref{ref(KindTargetGroup)}},
 	} {
-		if len(Needs(r)) == 0 {
+		if len(Dependencies(r)) == 0 {
 			t.Errorf("%s names nothing that it needs", r.Ref().Kind)
 		}
-		for _, need := range Needs(r) {
+		for _, need := range Dependencies(r) {
 			if place[need.Kind] >= place[r.Ref().Kind] {
 				t.Errorf("%s needs %s, which stands later in Kinds", r.Ref().Kind, need.Kind)
 			}

@@ -21,7 +21,7 @@ func Assess(o Observation, previous Report) Report {
 		return a.reportDowntime()
 	}
 	if len(o.ControlPlane) == 0 && slices.ContainsFunc(o.Groups, isControlPlane) {
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(subject("etcd")))
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
 		return a.buildReport()
 	}
 	if len(o.ControlPlane) == 0 {
@@ -168,7 +168,7 @@ func (a *assessment) recoveryLimit(group topology.Ref) time.Duration {
 
 // withSince sets a finding's start time. A finding that was already in the previous report keeps its earlier time.
 func (a *assessment) withSince(c condition.Condition) condition.Condition {
-	return c.Begun(cmp.Or(findSame(a.previous.Findings, c).Since, findSame(a.previous.Pending, c).Since, c.Since, a.At))
+	return c.WithSince(cmp.Or(findSame(a.previous.Findings, c).Since, findSame(a.previous.Pending, c).Since, c.Since, a.At))
 }
 
 func (a *assessment) addFinding(state State, c condition.Condition) {
@@ -177,7 +177,7 @@ func (a *assessment) addFinding(state State, c condition.Condition) {
 
 // addPending records a finding that Quorate expects to clear by itself. It does not affect the state.
 func (a *assessment) addPending(c condition.Condition) {
-	a.pending = append(a.pending, a.withSince(c).By(condition.Service))
+	a.pending = append(a.pending, a.withSince(c).WithActor(condition.Service))
 }
 
 // A subject identifies what a finding is about, to distinguish findings with the same code.
@@ -196,7 +196,7 @@ func (e EtcdCluster) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
 		lost := func(why string) {
-			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why).On(subject(etcd.Name)))
+			a.addFinding(Down, condition.Of(condition.QuorumLost, "etcd", etcd.Name, "why", why).WithSubject(subject(etcd.Name)))
 		}
 		switch {
 		case etcd.hasLostMajority():
@@ -204,16 +204,16 @@ func (a *assessment) checkEtcd() {
 		case etcd.Leaderless:
 			lost("its members have no leader")
 		case etcd.NoSpace:
-			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).On(subject(etcd.Name)))
+			a.addFinding(Down, condition.Of(condition.EtcdRejectsWrites, "etcd", etcd.Name).WithSubject(subject(etcd.Name)))
 		case etcd.Unreachable == "", a.NoEtcdAccess:
 		case etcd.Margin() >= 0 && slices.ContainsFunc(a.ControlPlane, hasUnresponsiveMember): // reported by checkControlPlaneNodes
 		case a.KubernetesError != "" && a.hasWorkingNode(): // etcd is reached through the API; reported by checkKubernetesAPI
 		default:
-			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).On(subject(etcd.Name)))
+			a.addFinding(Unknown, condition.Of(condition.ClusterUnreachable, "what", "etcd "+etcd.Name, "why", etcd.Unreachable).WithSubject(subject(etcd.Name)))
 		}
 	}
 	if a.NoEtcdAccess {
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").On(subject("etcd")))
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "etcd").WithSubject(subject("etcd")))
 	}
 }
 
@@ -226,7 +226,7 @@ func (a *assessment) hasWorkingNode() bool {
 func (a *assessment) checkKubernetesAPI() {
 	switch {
 	case a.NoKubernetesAccess:
-		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").On(subject("Kubernetes")))
+		a.addFinding(Unknown, condition.Of(condition.HealthNoAccess, "what", "Kubernetes").WithSubject(subject("Kubernetes")))
 	case a.KubernetesError == "", len(a.findings[Down]) > 0: // if etcd is down, an API failure is only a symptom
 	case a.hasWorkingNode():
 		unreachable := condition.Of(condition.ClusterUnreachable, "what", "the Kubernetes API", "why", printable.WithoutDialErrors(a.KubernetesError))
@@ -238,7 +238,7 @@ func (a *assessment) checkKubernetesAPI() {
 
 // nodeDownFinding returns the finding for an unavailable control-plane node.
 func nodeDownFinding(n ControlPlaneNode, why any) condition.Condition {
-	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).On(n.Group)
+	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).WithSubject(n.Group)
 }
 
 func (a *assessment) checkControlPlaneNodes() {
@@ -332,7 +332,7 @@ func (a *assessment) checkWorkers() {
 		if f.Pod.Name != "" || !isWorker(f.Instance) {
 			continue
 		}
-		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).On(subject(f.Instance.ID))
+		finding := condition.Of(condition.WorkerDown, "why", f.Summary, "remedy", f.Remedy).WithSubject(subject(f.Instance.ID))
 		if a.isLeaving(f.Instance) || a.isBooting(f.Instance, finding) {
 			a.addPending(finding)
 			continue
@@ -358,7 +358,7 @@ func (a *assessment) checkSystemPods() {
 		if f.Pod.Name == "" {
 			continue
 		}
-		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).On(subject(f.Pod.Workload))
+		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).WithSubject(subject(f.Pod.Workload))
 		switch {
 		case slices.ContainsFunc(a.findings[Degraded], finding.Same): // the workload is already reported
 		case !a.isPodStarting(f, a.withSince(finding).Since):
@@ -420,7 +420,7 @@ func (a *assessment) checkGroupSizes() {
 		if group.Role == topology.ControlPlane || group.Role == topology.Bastion || count >= group.Min {
 			continue
 		}
-		finding := a.withSince(condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", group.Min).On(group.Ref()))
+		finding := a.withSince(condition.Of(condition.WorkersMissing, "group", group.Name, "count", count, "least", group.Min).WithSubject(group.Ref()))
 		if a.Intent.Changing && a.At.Sub(finding.Since) < a.recoveryLimit(group.Ref()) {
 			a.addPending(finding)
 		} else {

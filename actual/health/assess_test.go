@@ -26,7 +26,7 @@ func healthyCluster() Observation {
 		o.ControlPlane = append(o.ControlPlane, ControlPlaneNode{Group: group.Ref(), Zone: id, Instance: id, Launched: launched})
 		o.Instances = append(o.Instances, topology.Instance{ID: id, Group: group.Ref(), Role: topology.ControlPlane, State: "running", Launched: launched})
 		o.Nodes[id] = kube.Node{Name: id, Ready: true}
-		for _, component := range kube.Components {
+		for _, component := range kube.ControlPlaneComponents {
 			o.Pods = append(o.Pods, kube.Pod{Node: id, Component: component, Ready: true})
 		}
 	}

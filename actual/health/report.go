@@ -105,7 +105,7 @@ func (r Report) HasSameFindings(other Report) bool {
 // Expire returns the report, or an unknown one if it is older than maxAge.
 func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 	if age := now.Sub(r.ObservedAt); age > maxAge {
-		return Unobserved(condition.Of(condition.HealthStale, "age", age.Truncate(time.Second)).Begun(r.ObservedAt), r.ObservedAt)
+		return Unobserved(condition.Of(condition.HealthStale, "age", age.Truncate(time.Second)).WithSince(r.ObservedAt), r.ObservedAt)
 	}
 	return r
 }

@@ -56,7 +56,7 @@ func Validate(c Cluster) []Failure {
 
 // Members returns the instances that should be Kubernetes nodes.
 func (c Cluster) Members() []topology.Instance {
-	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.Gone() || m.Warm() })
+	return slices.DeleteFunc(slices.Clone(c.Instances), func(m topology.Instance) bool { return m.Role == topology.Bastion || m.IsGone() || m.IsInWarmPool() })
 }
 
 // ReadyNodes returns the instances of the ready nodes, keyed by node name.
@@ -99,7 +99,7 @@ func (c Cluster) MissingPods() []kube.Pod {
 			continue
 		}
 		node := c.Nodes[m.ID].Name
-		for _, component := range kube.Components {
+		for _, component := range kube.ControlPlaneComponents {
 			if !slices.ContainsFunc(c.Pods, func(p kube.Pod) bool { return p.Node == node && p.Component == component }) && node != "" {
 				pods = append(pods, kube.Pod{
 					Name: "kube-system/" + component, Node: node, Workload: "kube-system/Pod/" + component, Component: component,

@@ -113,7 +113,7 @@ func TestOthersAreNamedWithWhatTheyDid(t *testing.T) {
 func TestAnObservationChangesNothingAndNeedsNoLease(t *testing.T) {
 	r := newRegion(t)
 	clients := r.as(t, "AKIDTEST")
-	if awsapi.Mutating("LookupEvents") {
+	if awsapi.IsMutating("LookupEvents") {
 		t.Error("LookupEvents counts as a change")
 	}
 	if _, err := FromClients(clients).Changes(t.Context(), "vpc-1", noon); err != nil || r.MutatingCalls() > 0 {
@@ -124,7 +124,7 @@ func TestAnObservationChangesNothingAndNeedsNoLease(t *testing.T) {
 	if err == nil {
 		t.Fatal("it was denied, and nobody said so")
 	}
-	if action, denied := awsapi.Denied(err); !denied || action != "cloudtrail:LookupEvents" {
+	if action, denied := awsapi.DeniedAction(err); !denied || action != "cloudtrail:LookupEvents" {
 		t.Errorf("%q: %v", action, err)
 	}
 }

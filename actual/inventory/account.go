@@ -65,7 +65,7 @@ func (a *Account) compareLists(ctx context.Context, baselines []*Baseline, rotat
 		}
 	}
 	keys := slices.Collect(maps.Keys(byList))
-	stale, err := awsapi.Each(ctx, keys, func(ctx context.Context, key listKey) ([]*query, error) {
+	stale, err := awsapi.MapConcurrently(ctx, keys, func(ctx context.Context, key listKey) ([]*query, error) {
 		clients, err := a.connect(ctx, a.region)
 		if err != nil {
 			return byList[key], err

@@ -130,7 +130,7 @@ func readTags(ctx context.Context, c awsapi.Clients, arns []string, found func(i
 	for batches := slices.Collect(slices.Chunk(arns, maxTagARNs)); len(batches) > 0; batches = batches[1:] {
 		batch := batches[0]
 		out, err := c.ELB.DescribeTags(ctx, &elb.DescribeTagsInput{ResourceArns: batch})
-		if !awsapi.NotFound(err) {
+		if !awsapi.IsNotFound(err) {
 			if err := readUnpaged(out, err, tagItems, found); err != nil {
 				return err
 			}

@@ -116,9 +116,9 @@ func listZoneNames(cluster string, in *route53.ListHostedZonesByNameInput, out *
 	names := []string{dnsName(in.DNSName)}
 	isLastPage := out == nil || !out.IsTruncated
 	for name := cluster; name != ""; _, name, _ = strings.Cut(name, ".") {
-		order := awsapi.DNSOrder(name)
-		isAfterStart := order > awsapi.DNSOrder(names[0])
-		if isAfterStart && (isLastPage || order < awsapi.DNSOrder(dnsName(out.NextDNSName))) {
+		order := awsapi.DNSSortKey(name)
+		isAfterStart := order > awsapi.DNSSortKey(names[0])
+		if isAfterStart && (isLastPage || order < awsapi.DNSSortKey(dnsName(out.NextDNSName))) {
 			names = append(names, name)
 		}
 	}

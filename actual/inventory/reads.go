@@ -143,7 +143,7 @@ func convertIAMRead(r awsapi.Read, cluster string) response {
 		}), equals("document", *in.RoleName+"/"+*in.PolicyName))
 	case *iam.ListAttachedRolePoliciesInput:
 		return newResponse(roles, outputItems(r, func(out *iam.ListAttachedRolePoliciesOutput) []item {
-			return entries("attached", in.RoleName, awsapi.Texts(out.AttachedPolicies, func(p iamtypes.AttachedPolicy) *string { return p.PolicyArn }))
+			return entries("attached", in.RoleName, awsapi.MapToStrings(out.AttachedPolicies, func(p iamtypes.AttachedPolicy) *string { return p.PolicyArn }))
 		}), equals("attached", *in.RoleName))
 	case *iam.ListRolesInput:
 		return newResponse(roles, outputItems(r, func(out *iam.ListRolesOutput) (all []item) {

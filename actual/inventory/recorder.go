@@ -68,7 +68,7 @@ func (r *Recorder) FindBalancers(ctx context.Context) ([]string, error) {
 // it sets r.err.
 func (r *Recorder) recordRead(sent awsapi.Read) {
 	// If the reconcile did not need the response to a denied read, a check does not need it either.
-	if _, denied := awsapi.Denied(sent.Err); denied || isImplied(sent) {
+	if _, denied := awsapi.DeniedAction(sent.Err); denied || isImplied(sent) {
 		return
 	}
 	found := convertRead(sent, r.cluster)
@@ -115,7 +115,7 @@ func cloneInput(input any) any {
 	return clone
 }
 
-func isNotFound(err error) bool { return awsapi.NotFound(err) || awsapi.Code(err) == "NotFound" }
+func isNotFound(err error) bool { return awsapi.IsNotFound(err) || awsapi.Code(err) == "NotFound" }
 
 func hashResponse(output any, err error) uint64 {
 	if err != nil {

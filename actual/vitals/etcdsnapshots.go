@@ -27,9 +27,9 @@ type EtcdSnapshot struct {
 	State string `json:"state"`
 }
 
-// EtcdSnapshots returns a cluster's etcd snapshots, newest first. It finds them by the tags copied from their volumes, so the
+// ReadEtcdSnapshots returns a cluster's etcd snapshots, newest first. It finds them by the tags copied from their volumes, so the
 // volumes need not exist any more.
-func EtcdSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, cluster string) ([]EtcdSnapshot, error) {
+func ReadEtcdSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, cluster string) ([]EtcdSnapshot, error) {
 	snapshots, err := awsapi.OwnSnapshots(ctx, api, awsapi.Filter("tag:"+topology.TagCluster, cluster))
 	var found []EtcdSnapshot
 	for _, s := range snapshots {

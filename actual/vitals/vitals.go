@@ -1,7 +1,7 @@
 // Package vitals reads the recent activity of a cluster's Auto Scaling groups and the age of its etcd snapshots.
 //
-// Package checkup evaluates this data; plans do not use it. Start with [Groups], which reads each group's desired capacity, the
-// launch template versions of the group and its instances, and its recent scaling activities. [Snapshots] reads when the etcd
+// Package checkup evaluates this data; plans do not use it. Start with [ReadGroups], which reads each group's desired capacity, the
+// launch template versions of the group and its instances, and its recent scaling activities. [ReadSnapshots] reads when the etcd
 // volumes were last snapshotted.
 package vitals
 
@@ -40,8 +40,8 @@ type Group struct {
 	Last []Activity
 }
 
-// Pinned reports whether the group uses a fixed launch template version number.
-func (g Group) Pinned() bool { return g.Version != "" && !strings.HasPrefix(g.Version, "$") }
+// IsPinned reports whether the group uses a fixed launch template version number.
+func (g Group) IsPinned() bool { return g.Version != "" && !strings.HasPrefix(g.Version, "$") }
 
 // An Activity is a scaling activity of a group.
 type Activity struct {
@@ -58,20 +58,20 @@ type Activity struct {
 // the last completed one.
 const maxActivities = 10
 
-// Groups returns the Auto Scaling groups of a cluster, sorted by name. It makes one call to list the groups, and one more for
+// ReadGroups returns the Auto Scaling groups of a cluster, sorted by name. It makes one call to list the groups, and one more for
 // each group.
-func Groups(ctx context.Context, api GroupReader, cluster string) ([]Group, error) {
+func ReadGroups(ctx context.Context, api GroupReader, cluster string) ([]Group, error) {
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.TagCluster), Values: []string{cluster}}},
 	})
-	found, err := awsapi.All(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
+	found, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
 		return p.AutoScalingGroups
 	})
 	if err != nil {
 		return nil, err
 	}
 	found = slices.DeleteFunc(found, func(g asgtypes.AutoScalingGroup) bool { return aws.ToString(g.Status) != "" }) // it is being deleted
-	groups, err := awsapi.Each(ctx, found, func(ctx context.Context, g asgtypes.AutoScalingGroup) (Group, error) {
+	groups, err := awsapi.MapConcurrently(ctx, found, func(ctx context.Context, g asgtypes.AutoScalingGroup) (Group, error) {
 		activities, err := readRecentActivities(ctx, api, aws.ToString(g.AutoScalingGroupName))
 		return convertGroup(g, activities), err
 	})
@@ -84,7 +84,7 @@ func convertGroup(g asgtypes.AutoScalingGroup, recent []Activity) Group {
 		Ref:     topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)},
 		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, Last: recent,
 	}
-	if spec := awsapi.TemplateOf(g); spec != nil {
+	if spec := awsapi.LaunchTemplateOf(g); spec != nil {
 		out.Version = cmp.Or(aws.ToString(spec.Version), topology.DefaultVersion)
 	}
 	for _, i := range g.Instances {
@@ -122,8 +122,8 @@ type Snapshot struct {
 	Taken      time.Time
 }
 
-// Snapshots returns the account's completed snapshots of the given volumes, newest first. It makes one call per 1000 snapshots.
-func Snapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, volumes []string) ([]Snapshot, error) {
+// ReadSnapshots returns the account's completed snapshots of the given volumes, newest first. It makes one call per 1000 snapshots.
+func ReadSnapshots(ctx context.Context, api ec2.DescribeSnapshotsAPIClient, volumes []string) ([]Snapshot, error) {
 	if len(volumes) == 0 {
 		return nil, nil
 	}

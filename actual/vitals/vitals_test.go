@@ -56,7 +56,7 @@ func TestGroupsTellTheirPinAndWhatTheyDidLast(t *testing.T) {
 			{Description: aws.String("Terminating"), StatusCode: asgtypes.ScalingActivityStatusCodeCancelled, StartTime: aws.Time(moment.Add(-2 * time.Hour)), EndTime: aws.Time(moment)},
 		}},
 	}
-	got, err := Groups(t.Context(), a, "ha.example.com")
+	got, err := ReadGroups(t.Context(), a, "ha.example.com")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,11 +72,11 @@ func TestGroupsTellTheirPinAndWhatTheyDidLast(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if got[0].Pinned() || !got[1].Pinned() {
+	if got[0].IsPinned() || !got[1].IsPinned() {
 		t.Error("a word counts as a number, or a number as none")
 	}
 	a.err = errors.New("AWS is throttling")
-	if _, err := Groups(t.Context(), a, "ha.example.com"); !errors.Is(err, a.err) {
+	if _, err := ReadGroups(t.Context(), a, "ha.example.com"); !errors.Is(err, a.err) {
 		t.Errorf("activities that nobody told are missing without an error: %v", err)
 	}
 }
@@ -86,11 +86,11 @@ func TestSnapshotsComeTheNewestFirst(t *testing.T) {
 		{SnapshotId: aws.String("snap-1"), VolumeId: aws.String("vol-1"), StartTime: aws.Time(moment.Add(-time.Hour))},
 		{SnapshotId: aws.String("snap-2"), VolumeId: aws.String("vol-1"), StartTime: aws.Time(moment)},
 	}}
-	got, err := Snapshots(t.Context(), a, []string{"vol-1"})
+	got, err := ReadSnapshots(t.Context(), a, []string{"vol-1"})
 	if err != nil || len(got) != 2 || got[0].ID != "snap-2" {
 		t.Errorf("%v, %v", got, err)
 	}
-	if got, err := Snapshots(t.Context(), a, nil); err != nil || got != nil {
+	if got, err := ReadSnapshots(t.Context(), a, nil); err != nil || got != nil {
 		t.Errorf("of no volume: %v, %v; AWS would give those of all", got, err)
 	}
 }

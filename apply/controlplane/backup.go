@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
@@ -49,9 +49,9 @@ const (
 	BackupFailed    BackupState = "error"
 )
 
-// Of summarizes the snapshots of an etcd cluster that are at most maxAge old: whether one is completed, is pending, or has just
+// Summarize summarizes the snapshots of an etcd cluster that are at most maxAge old: whether one is completed, is pending, or has just
 // failed.
-func (all Backups) Of(etcd string, now time.Time, maxAge time.Duration) rollout.Backup {
+func (all Backups) Summarize(etcd string, now time.Time, maxAge time.Duration) rollout.Backup {
 	state := rollout.Backup{Etcd: etcd}
 	for _, b := range all {
 		age := now.Sub(b.Begun)
@@ -109,7 +109,7 @@ func (s Status) findSnapshotSource(etcd string, leaving Node) (Member, bool) {
 func (s Status) backupStates(all Backups, leaving Node, now time.Time) []rollout.Backup {
 	var states []rollout.Backup
 	for _, m := range leaving.Members {
-		state := all.Of(m.Etcd, now, cmp.Or(s.rolling[leaving.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
+		state := all.Summarize(m.Etcd, now, cmp.Or(s.rolling[leaving.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
 		if from, ok := s.findSnapshotSource(m.Etcd, leaving); ok && state.Lack == "" {
 			state.From = from.Name
 		} else if state.Lack == "" {

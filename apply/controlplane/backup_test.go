@@ -5,17 +5,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/topology"
 )
 
 func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 	begun := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
 	failed := Backups{{ID: "snap-1", Etcd: "main", Begun: begun, State: BackupFailed, Message: "no key"}}
-	if s := failed.Of("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
+	if s := failed.Summarize("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
 		t.Errorf("a failed one is %+v", s)
 	}
-	if s := failed.Of("main", begun.Add(snapshotRetryDelay), topology.DefaultSnapshotMaxAge); s.Lack != "" {
+	if s := failed.Summarize("main", begun.Add(snapshotRetryDelay), topology.DefaultSnapshotMaxAge); s.Lack != "" {
 		t.Errorf("it still says %q", s.Lack)
 	}
 }
@@ -60,7 +60,7 @@ func TestAnOnlyControlPlaneNodeGoesIfItsManifestAllowsDowntime(t *testing.T) {
 			group := s.Nodes[0].Group
 			s.rolling = map[topology.Ref]topology.RollingUpdate{group: {AllowDowntime: c.allowed}}
 			s.deriveReadiness()
-			if got := s.MayGo(group); got.Answer != c.answer || !strings.Contains(got.Reason.String(), c.sentence) {
+			if got := s.CheckRemoval(group); got.Answer != c.answer || !strings.Contains(got.Reason.String(), c.sentence) {
 				t.Errorf("%s: %s", got.Answer, got.Reason)
 			}
 		})

@@ -6,18 +6,18 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/topology"
 )
 
-// FactsOf returns the repair facts that control-plane and worker groups have in common. Callers add the rest.
-func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group {
+// GroupRepairFacts returns the repair facts that control-plane and worker groups have in common. Callers add the rest.
+func (r *Run) GroupRepairFacts(group topology.AutoScalingGroup, live Group) repair.Group {
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
 	marks := r.ReadMarks(group.Ref(), live.Marks)
 	return repair.Group{
 		Ref: group.Ref(), Now: r.Now(), Limit: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
-		Made:    repair.Made{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
+		Made:    repair.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
 		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.isAboutToRoll(group, marks),
 		Health: r.Validator.Health(group.Ref()), RetryID: RetryHalt(r.Confirmations, group.Ref(), marks.Halt).ID,
 	}
@@ -27,7 +27,7 @@ func (r *Run) FactsOf(group topology.AutoScalingGroup, live Group) repair.Group 
 func (r *Run) gatherRepairFacts(ctx context.Context, s Status, n Node) (repair.Node, error) {
 	live := s.facts.Groups[n.Group.Name]
 	facts := repair.Node{
-		Group: r.FactsOf(n.wanted, live), Zone: n.Zone, Others: s.describeOtherVersions(n), Missing: s.nodeProblems(n), Witnesses: n.witnesses,
+		Group: r.GroupRepairFacts(n.wanted, live), Zone: n.Zone, Others: s.describeOtherVersions(n), Missing: s.nodeProblems(n), Witnesses: n.witnesses,
 	}
 	if r.transferState(n).Failure.Code != "" {
 		facts.Rolls = false // the rollout has given up on this node, so it is repaired like any other
@@ -58,7 +58,7 @@ func (f Facts) volumeFacts(ref topology.Ref, group Group) repair.Volume {
 		volume.Attachment = a.State
 		volume.Attached = a.Since
 	}
-	volume.Ending = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == volume.Holder && !repair.Counts(i.Lifecycle) })
+	volume.Ending = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == volume.Holder && !repair.IsActiveLifecycle(i.Lifecycle) })
 	return volume
 }
 
@@ -94,7 +94,7 @@ func (r *Run) addFailureDetails(ctx context.Context, facts *repair.Node) (err er
 		if v.Holder == "" || v.Ending || onOwnInstance {
 			continue
 		}
-		if facts.Volumes[i].HolderState, facts.Volumes[i].HolderEnded, err = r.Reader.StateOf(ctx, v.Holder); err != nil {
+		if facts.Volumes[i].HolderState, facts.Volumes[i].HolderEnded, err = r.Reader.DescribeState(ctx, v.Holder); err != nil {
 			return err
 		}
 	}

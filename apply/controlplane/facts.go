@@ -43,7 +43,7 @@ type GroupInstance struct{ ID, Lifecycle, Health string }
 
 // activeInstances returns the group's instances, except those that it is terminating or detaching.
 func (g Group) activeInstances() []GroupInstance {
-	return slices.DeleteFunc(slices.Clone(g.Instances), func(i GroupInstance) bool { return !repair.Counts(i.Lifecycle) })
+	return slices.DeleteFunc(slices.Clone(g.Instances), func(i GroupInstance) bool { return !repair.IsActiveLifecycle(i.Lifecycle) })
 }
 
 // An Instance is an EC2 instance of the control plane.
@@ -199,7 +199,7 @@ func (s Status) setBalancerStates() {
 			balancer := rollout.Balancer{Name: ref.String(), State: rollout.Registered, Serves: state == TargetHealthy, Others: s.countOtherHealthyTargets(ref, *n)}
 			switch state {
 			case "":
-				balancer.State = rollout.Out
+				balancer.State = rollout.Deregistered
 			case TargetDraining, TargetUnhealthyDraining:
 				balancer.State = rollout.Draining
 			case TargetHealthy, TargetUnhealthy: // these and all other states count as registered

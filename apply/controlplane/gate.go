@@ -5,15 +5,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
 )
 
-// MayGo is the quorum gate. It decides whether the instance of a group may be taken out of service now. Every other
+// CheckRemoval is the quorum gate. It decides whether the instance of a group may be taken out of service now. Every other
 // control-plane node must be ready, including those in the same zone, and the quorum rules of every etcd cluster must agree.
-func (s Status) MayGo(group topology.Ref) quorum.Verdict {
+func (s Status) CheckRemoval(group topology.Ref) quorum.Verdict {
 	candidate := s.findNode(group)
 	var inProgress []string
 	for _, n := range s.Nodes {
@@ -58,7 +58,7 @@ func (s Status) etcdUpgradeInProgress() condition.Condition {
 	for _, r := range s.Etcd {
 		down := slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health != quorum.Healthy })
 		if len(r.Versions) > 1 && !down && s.At.Before(until) {
-			return condition.Of(condition.EtcdUpgrades, "etcd", r.Name, "versions", strings.Join(r.Versions, " and ")).Lasting(time.Time{}, until)
+			return condition.Of(condition.EtcdUpgrades, "etcd", r.Name, "versions", strings.Join(r.Versions, " and ")).WithPeriod(time.Time{}, until)
 		}
 	}
 	return condition.Condition{}
@@ -137,8 +137,8 @@ func (s Status) describeOtherFault(group topology.Ref) string {
 	return ""
 }
 
-// WorkersWait returns a [*condition.WaitError] until the whole control plane is ready. Worker groups roll only after that.
-func (s Status) WorkersWait(now time.Time) error {
+// CheckWorkersMayRoll returns a [*condition.WaitError] until the whole control plane is ready. Worker groups roll only after that.
+func (s Status) CheckWorkersMayRoll(now time.Time) error {
 	if s.ReadOnly() {
 		return condition.Wait(condition.Of(condition.EtcdReadOnly))
 	}
@@ -160,7 +160,7 @@ func (s Status) Recovering(now time.Time) []condition.Condition {
 		if !n.Launched.IsZero() && !now.Before(n.Launched) {
 			since = " for " + printable.Duration(now.Sub(n.Launched))
 		}
-		reasons = append(reasons, condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", since, "missing", condition.Join(n.NotReady)).On(n.Group))
+		reasons = append(reasons, condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", since, "missing", condition.Join(n.NotReady)).WithSubject(n.Group))
 	}
 	return reasons
 }
@@ -179,11 +179,11 @@ func (s Status) addTiming(reason condition.Condition, n Node, now time.Time) con
 		return reason
 	}
 	if !n.Leaving.IsZero() { // no limit is shown: the group's settings bound the drain
-		return reason.Begun(n.Leaving).Suffix(", for " + printable.Duration(now.Sub(n.Leaving)))
+		return reason.WithSince(n.Leaving).Suffix(", for " + printable.Duration(now.Sub(n.Leaving)))
 	}
 	elapsed := now.Sub(n.Launched).Round(time.Second)
 	limit := s.rolling[n.Group].RecoveryLimit()
-	reason = reason.Lasting(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
+	reason = reason.WithPeriod(n.Launched, n.Launched.Add(limit)).Suffix(", for " + printable.Duration(elapsed))
 	if elapsed <= limit {
 		return reason.Suffix(" of at most " + printable.Duration(limit))
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -41,7 +41,7 @@ func TestMayThisControlPlaneNodeGo(t *testing.T) {
 			group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "master-" + tc.group}
 			tc.status.deriveReadiness()
 			for _, order := range []string{"from the first zone", "from the last"} {
-				got := tc.status.MayGo(group)
+				got := tc.status.CheckRemoval(group)
 				if got.Answer != tc.answer || !strings.Contains(got.Reason.String(), tc.sentence) {
 					t.Errorf("%s: %s: %s; want %s with %q", order, got.Answer, got.Reason, tc.answer, tc.sentence)
 				}
@@ -55,7 +55,7 @@ func TestAControlPlaneNodeWithoutAMemberNeverGoes(t *testing.T) {
 	s := plane("1a", "1b", "1c")
 	s.Nodes[0].Members = nil
 	s.deriveReadiness()
-	if got := s.MayGo(s.Nodes[0].Group); got.Answer != quorum.Refuse {
+	if got := s.CheckRemoval(s.Nodes[0].Group); got.Answer != quorum.Refuse {
 		t.Errorf("%s: %s", got.Answer, got.Reason)
 	}
 }
@@ -84,7 +84,7 @@ func TestOneZoneAtATimeWhateverIsObserved(t *testing.T) {
 		s.deriveReadiness()
 		for i, name := range names {
 			tried++
-			if s.MayGo(s.Nodes[i].Group).Answer != quorum.Proceed {
+			if s.CheckRemoval(s.Nodes[i].Group).Answer != quorum.Proceed {
 				continue
 			}
 			let++

@@ -24,27 +24,27 @@ type Groups interface {
 	Unmark(ctx context.Context, group string, keys []string) error
 	// KeepBootFiles saves the group's current boot files, so that it can roll back to that launch template version.
 	KeepBootFiles(ctx context.Context, group topology.Ref, version string) error
-	// Settle writes the group's desired settings, and pins it to the desired launch template.
-	Settle(ctx context.Context, group topology.AutoScalingGroup) error
-	// StepBack pins a group to the last launch template version that worked.
-	StepBack(ctx context.Context, group, version string) error
+	// UpdateGroup writes the group's desired settings, and pins it to the desired launch template.
+	UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error
+	// RollBack pins a group to the last launch template version that worked.
+	RollBack(ctx context.Context, group, version string) error
 	// ImageOf returns the AMI of a launch template version; empty if it is unknown.
 	ImageOf(ctx context.Context, template topology.Ref, version string) (string, error)
 }
 
-// Begin must be called before a rollout changes a group. It returns an error while the cluster is halted or paused, or if an
+// BeginGroupRollout must be called before a rollout changes a group. It returns an error while the cluster is halted or paused, or if an
 // irreversible rollout is not confirmed. Otherwise it records the group's current launch template version for a rollback.
-func (r *Run) Begin(ctx context.Context, group topology.AutoScalingGroup) error {
+func (r *Run) BeginGroupRollout(ctx context.Context, group topology.AutoScalingGroup) error {
 	if err := r.MayRoll(); err != nil {
 		return err
 	}
-	return r.BeginDespiteHalt(ctx, group)
+	return r.BeginGroupRolloutDespiteHalt(ctx, group)
 }
 
-// BeginDespiteHalt is [Run.Begin] without the check for a halt. It is for a group that gets its launch template now, but does
+// BeginGroupRolloutDespiteHalt is [Run.BeginGroupRollout] without the check for a halt. It is for a group that gets its launch template now, but does
 // not replace instances yet.
-func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGroup) error {
-	if !r.Plan.Change(group.Ref()).MovesPin() && group.Role != topology.ControlPlane {
+func (r *Run) BeginGroupRolloutDespiteHalt(ctx context.Context, group topology.AutoScalingGroup) error {
+	if !r.Plan.Change(group.Ref()).ChangesTemplateVersion() && group.Role != topology.ControlPlane {
 		return nil
 	}
 	live, err := r.Writer.Group(ctx, group.Name)
@@ -53,9 +53,9 @@ func (r *Run) BeginDespiteHalt(ctx context.Context, group topology.AutoScalingGr
 	}
 	marks := r.ReadMarks(group.Ref(), live.Marks)
 	if r.isBlockedByPause(group, marks) {
-		return r.Pausing()
+		return r.PauseError()
 	}
-	if !live.Templated || !r.Plan.Change(group.Ref()).MovesPin() && marks.From.Set() {
+	if !live.Templated || !r.Plan.Change(group.Ref()).ChangesTemplateVersion() && marks.From.Set() {
 		return nil
 	}
 	return r.recordRollout(ctx, group, live.Pinned, marks.From)
@@ -87,7 +87,7 @@ func (r *Run) blockRollouts(reason condition.Condition) {
 }
 
 // blockRolloutsIfHalted stops all rollouts for the rest of this run if the group has halted, or is about to.
-func (r *Run) blockRolloutsIfHalted(j Judgement) {
+func (r *Run) blockRolloutsIfHalted(j RepairDecision) {
 	switch {
 	case j.Advice.Verb == repair.Halt:
 		r.blockRollouts(j.Advice.Reason)
@@ -101,7 +101,7 @@ func (r *Run) blockRolloutsIfHalted(j Judgement) {
 const maxHaltAddons = 16
 
 // writeHaltMark tags the group as halted. The rollback and the block on other rollouts both follow from that tag.
-func (r *Run) writeHaltMark(ctx context.Context, j Judgement) error {
+func (r *Run) writeHaltMark(ctx context.Context, j RepairDecision) error {
 	image, err := r.Writer.ImageOf(ctx, j.Group.LaunchTemplate, j.Facts.Pinned)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (r *Run) writeHaltMark(ctx context.Context, j Judgement) error {
 // ReadMarks parses the marks in a group's tags. It drops a halt that has ended. It also drops the record of terminations if the
 // manifests have changed since, because a commit may have fixed their cause.
 func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
-	marks := repair.Read(tags)
+	marks := repair.ParseMarks(tags)
 	if marks.Halt == in.EndedHalts[group] {
 		marks.Halt = repair.Mark{}
 	}
@@ -161,8 +161,8 @@ func hashAddons(t topology.Topology, names []string) string {
 	return strings.Join(hashes, ",")
 }
 
-// Pausing returns the [*condition.WaitError] for a step that is blocked because the cluster is paused.
-func (r *Run) Pausing() error {
+// PauseError returns the [*condition.WaitError] for a step that is blocked because the cluster is paused.
+func (r *Run) PauseError() error {
 	return &condition.WaitError{Reason: r.Paused, Idle: true}
 }
 
@@ -174,9 +174,9 @@ func (r *Run) isBlockedByPause(group topology.AutoScalingGroup, marks repair.Mar
 	}
 	if marks.From.Set() { // a new template, or replacing the new instance, would be a later commit's rollout
 		old, _ := r.outdatedInstance(group.Ref())
-		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).MovesPin() || old.Launched.After(marks.From.At))
+		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).ChangesTemplateVersion() || old.Launched.After(marks.From.At))
 	}
-	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).MovesPin()
+	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).ChangesTemplateVersion()
 }
 
 // checkHaltAndPause returns a [*condition.WaitError] if the node may not be replaced now: the cluster is halted, or it was
@@ -186,8 +186,8 @@ func (p *replacement) checkHaltAndPause() error {
 		return err
 	}
 	setAside := p.Paused.Code != "" && p.node.kubeNode.SetAside && !p.facts.Leaving
-	if setAside || p.isBlockedByPause(p.group, repair.Read(p.status.facts.Groups[p.group.Name].Marks)) {
-		return p.Pausing()
+	if setAside || p.isBlockedByPause(p.group, repair.ParseMarks(p.status.facts.Groups[p.group.Name].Marks)) {
+		return p.PauseError()
 	}
 	return nil
 }

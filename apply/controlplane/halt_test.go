@@ -160,7 +160,7 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 			if c.newTemplate {
 				r.Plan.Changes = []diff.Change{{Ref: groupIn("a"), Effect: diff.Roll, Fields: []diff.FieldChange{{Path: "template"}}}}
 			}
-			err := r.Begin(t.Context(), topology.AutoScalingGroup{Name: groupIn("a").Name, Role: c.role})
+			err := r.BeginGroupRollout(t.Context(), topology.AutoScalingGroup{Name: groupIn("a").Name, Role: c.role})
 			if from := s.marks("a").From.Version; reasonOf(err).Code != c.waits || from != c.wantFrom {
 				t.Errorf("outcome %v and way back %q, want %q and %q", err, from, c.waits, c.wantFrom)
 			}
@@ -173,7 +173,7 @@ func TestOnlyAChangeOfWhatFailedIsAFix(t *testing.T) {
 		channel := fmt.Sprintf("spec:\n  addons:\n  - {name: coredns, manifestHash: %s}\n  - {name: cilium, manifestHash: %s}\n", coredns, cilium)
 		want, err := topology.New(
 			topology.AutoScalingGroup{Name: groupIn("a").Name, Template: template, Ownership: topology.Owned},
-			topology.StoreFile{Path: topology.Channel, Content: channel, Ownership: topology.Owned},
+			topology.StoreFile{Path: topology.BootstrapChannel, Content: channel, Ownership: topology.Owned},
 		)
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ import (
 // instance is therefore tagged with the etcd versions that it was launched for, which marks its replacement as irreversible.
 func (r *Run) PrepareIrreversible(ctx context.Context) error {
 	changesEtcd := slices.ContainsFunc(r.Plan.Changes, disruption.ChangesEtcdVersion)
-	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.MovesPin() }
+	movesPin := func(c diff.Change) bool { return disruption.IsIrreversible(c) && c.ChangesTemplateVersion() }
 	if !changesEtcd && !slices.ContainsFunc(r.Plan.Changes, movesPin) {
 		return nil
 	}

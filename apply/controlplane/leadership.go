@@ -91,13 +91,13 @@ func (r *Run) transferState(n Node) rollout.Transfer {
 		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, n.Zone)}
 		retry, _ := n.RetryTransfer(r.Confirmations)
 		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.Leads()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
-		return rollout.Transfer{Failure: failure.Begun(attempts.Last)}
+		return rollout.Transfer{Failure: failure.WithSince(attempts.Last)}
 	}
 	next := attempts.Last.Add(transferBackoff << (attempts.Count - 1))
 	if !r.Now().Before(next) {
 		return rollout.Transfer{}
 	}
-	return rollout.Transfer{Backoff: transferFailed(led, attempts.Count, why).Lasting(n.Leaving, next)}
+	return rollout.Transfer{Backoff: transferFailed(led, attempts.Count, why).WithPeriod(n.Leaving, next)}
 }
 
 func transferFailed(etcd string, attempt int, why string) condition.Condition {

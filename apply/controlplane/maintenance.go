@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/topology"
@@ -154,7 +154,7 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 		return m.Policy.Hold
 	}
 	for _, marks := range m.Marks {
-		if repair.Read(marks).From.Set() {
+		if repair.ParseMarks(marks).From.Set() {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}
@@ -162,7 +162,7 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", n.Zone+": "+n.NotReady[0].String())
 	}
 	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.hostsMember(etcd, member) })
-	if verdict := s.MayGo(s.Nodes[i].Group); verdict.Answer != quorum.Proceed {
+	if verdict := s.CheckRemoval(s.Nodes[i].Group); verdict.Answer != quorum.Proceed {
 		return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", verdict.Reason)
 	}
 	return condition.Condition{}
@@ -249,7 +249,7 @@ func (m *maintenanceRun) compactHistory(ctx context.Context, etcd string, phase 
 
 // recordAction adds an action to the result and observes the control plane again. It returns the failure of either.
 func (m *maintenanceRun) recordAction(ctx context.Context, action MaintenanceAction, err error) (failure condition.Condition) {
-	m.Changed()
+	m.MarkChanged()
 	action.Took = time.Since(action.Began)
 	if err != nil {
 		what := "etcd " + action.Etcd
@@ -278,7 +278,7 @@ func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phas
 	if ctx.Err() != nil {
 		return condition.Of(condition.ServiceStopping)
 	}
-	return Repair{}.With(m.CheckPause.Allow(ctx, phase)).Reason
+	return Repair{}.WithError(m.CheckPause.Allow(ctx, phase)).Reason
 }
 
 // etcdReport returns the probe report of an etcd cluster, or the zero Report.

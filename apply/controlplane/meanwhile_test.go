@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 )
 
@@ -27,7 +27,7 @@ func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if v := s.MayGo(groupIn("a")); v.Answer == quorum.Proceed || s.isStale() {
+		if v := s.CheckRemoval(groupIn("a")); v.Answer == quorum.Proceed || s.isStale() {
 			t.Errorf("the gate says %s; too old to act on: %t", v.Answer, s.isStale())
 		}
 	})

@@ -42,9 +42,9 @@ func (p *replacement) executeMove(ctx context.Context, verb rollout.Verb) error 
 	switch verb {
 	case rollout.TakeBackup:
 		return p.takeBackups(ctx)
-	case rollout.Settle:
+	case rollout.UpdateGroup:
 		return p.updateGroup(ctx)
-	case rollout.Begin:
+	case rollout.MarkLeaving:
 		if err := p.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 			return err
 		}
@@ -87,12 +87,12 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 	if err := p.CheckPause.Allow(ctx, p.disruptionPhase()); err != nil {
 		return err
 	}
-	if err := p.Begin(ctx, p.group); err != nil {
+	if err := p.BeginGroupRollout(ctx, p.group); err != nil {
 		return err
 	}
 	p.result.Acted = true
 	p.facts.Settled = true
-	return p.Writer.Settle(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.group)
+	return p.Writer.UpdateGroup(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.group)
 }
 
 // takeBackups starts a snapshot for each etcd cluster that has no fresh or pending one, and prunes old snapshots.
@@ -119,7 +119,7 @@ func (p *replacement) takeBackups(ctx context.Context) error {
 func (p *replacement) deregisterInstance(ctx context.Context) error {
 	p.result.Acted = true
 	for i, ref := range balancersOf(p.node.wanted) {
-		if !p.facts.SentClientsBy(p.facts.Balancers[i]) {
+		if !p.facts.NeedsDeregistration(p.facts.Balancers[i]) {
 			continue
 		}
 		if err := p.Remover.Deregister(ctx, ref, p.facts.ID); err != nil {
@@ -143,8 +143,8 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 		return err
 	}
 	p.facts.Node.Drained = true
-	if !p.drainProgress.Empty() {
-		p.facts.Node.Left = p.drainProgress.Wait(p.facts.ID, p.facts.Zone)
+	if !p.drainProgress.IsDrained() {
+		p.facts.Node.Left = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
 	}
 	if p.Paused.Code == "" || p.broken != nil || !p.drainProgress.IsStuck() {
 		return nil
@@ -162,7 +162,7 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 func (p *replacement) terminateInstance(ctx context.Context) error {
 	p.result.Acted = true
 	if p.broken != nil {
-		if err := p.MarkEnded(ctx, *p.broken, p.facts.ID); err != nil {
+		if err := p.RecordTermination(ctx, *p.broken, p.facts.ID); err != nil {
 			return err
 		}
 	}

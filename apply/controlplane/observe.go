@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/internal/printable"
@@ -42,8 +42,8 @@ type Reader interface {
 	LastLaunch(ctx context.Context, group string) (repair.Launch, error)
 	// ZoneDown reports whether the state of the availability zone is anything but "available".
 	ZoneDown(ctx context.Context, zone string) (bool, error)
-	// StateOf returns the EC2 state of an instance, or [repair.NotShown]. ended is when its shutdown began, if EC2 reports that.
-	StateOf(ctx context.Context, instance string) (state string, ended time.Time, err error)
+	// DescribeState returns the EC2 state of an instance, or [repair.StateNotListed]. ended is when its shutdown began, if EC2 reports that.
+	DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error)
 }
 
 // Etcd probes the health of etcd members. [etcdclient.Prober] implements it.
@@ -116,7 +116,7 @@ func (o Observer) readAWSAndKubernetes(ctx context.Context, s *Status, want topo
 	for _, v := range topology.EtcdVolumes(want) {
 		volumes = append(volumes, v.Ref())
 	}
-	return awsapi.Together(func() (err error) {
+	return awsapi.RunConcurrently(func() (err error) {
 		s.facts, err = o.Reader.Facts(ctx, groups, volumes, topology.SortRefs(balancers))
 		return err
 	}, func() (err error) {
@@ -133,11 +133,11 @@ func (o Observer) readAWSAndKubernetes(ctx context.Context, s *Status, want topo
 
 // assignMembers assigns the etcd members to nodes, and then checks each node's instance in AWS and Kubernetes.
 func (o Observer) assignMembers(s *Status, want topology.Topology) {
-	volumesByGroup := topology.SeatsOf(want, func(v topology.Volume) topology.Ref { return s.facts.attachedGroup(v.Ref()) })
+	volumesByGroup := topology.EtcdVolumesByGroup(want, func(v topology.Volume) topology.Ref { return s.facts.attachedGroup(v.Ref()) })
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		for _, v := range volumesByGroup[n.Group] {
-			port, peer := etcdclient.Place(o.Cluster, v.EtcdCluster, v.Member)
+			port, peer := etcdclient.MemberEndpoints(o.Cluster, v.EtcdCluster, v.Member)
 			n.Members = append(n.Members, Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref(), port: port, peer: peer})
 		}
 		slices.SortStableFunc(n.Members, func(a, b Member) int { return cmp.Compare(a.Etcd, b.Etcd) })

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
@@ -22,7 +22,7 @@ func TestWithoutAccessToEtcdNothingIsRolledOrRepaired(t *testing.T) {
 		s.wantInService(letters...)
 		status := s.status(s.run(version, blind))
 		stands := slices.ContainsFunc(status.Quorum(), func(v quorum.Verdict) bool { return v.Answer == quorum.Proceed })
-		if stands || status.Reached() || !status.Nodes[0].Unseen() || status.Nodes[1].Unseen() {
+		if stands || status.HasHealthyMember() || !status.Nodes[0].IsUnobservable() || status.Nodes[1].IsUnobservable() {
 			t.Errorf("want quorum and zone a unknown, and zone b known to be down: %+v", status)
 		}
 	}
@@ -54,7 +54,7 @@ func TestAnObservationIsReusedOnlyWhileItIsRecentAndNothingWasChanged(t *testing
 			}
 			time.Sleep(c.beforeStep)
 			if c.changed {
-				r.Changed()
+				r.MarkChanged()
 			}
 			if reused := s.status(r).Ready(); reused != c.reused {
 				t.Errorf("%s: reused is %t", name, reused)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/topology"
 )
@@ -15,7 +15,7 @@ import (
 // issuePermit issues a permit for a call that can terminate the group's instance, if the quorum gate allows its removal. It
 // returns a [*condition.WaitError] otherwise.
 func (r *Run) issuePermit(ctx context.Context, s Status, group topology.Ref, phase disruption.Phase) (*disruption.Permit, error) {
-	if verdict := s.MayGo(group); verdict.Answer != quorum.Proceed {
+	if verdict := s.CheckRemoval(group); verdict.Answer != quorum.Proceed {
 		return nil, condition.Wait(verdict.Reason)
 	}
 	return r.CheckPause.Issue(ctx, disruption.QuorumGate, phase, s.probedAt)
@@ -48,13 +48,13 @@ func (r *Run) PermitChange(ctx context.Context, group topology.Ref, what string)
 	if err := s.checkScaledUp(); err != nil {
 		return nil, err
 	}
-	switch verdict := s.MayGo(group); verdict.Answer {
+	switch verdict := s.CheckRemoval(group); verdict.Answer {
 	case quorum.Refuse:
 		return nil, condition.Fail(verdict.Reason.Prefix("refused: changing " + what + " can terminate a control-plane instance: "))
 	case quorum.Wait:
 		reason := condition.Of(condition.ChangeGated, "what", what, "zone", s.findNode(group).Zone, "why", verdict.Reason)
 		if s.isRecovering(r.Now()) {
-			reason = reason.By(condition.Service)
+			reason = reason.WithActor(condition.Service)
 		}
 		return nil, &condition.WaitError{Reason: reason, Idle: true}
 	case quorum.Proceed:

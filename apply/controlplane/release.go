@@ -7,16 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/topology"
 )
 
 // returnToService registers the instance with its load balancers again, and uncordons its node. The leaving tag is removed last,
 // so that the next reconcile finds the instance again after a crash.
 func (r *Run) returnToService(ctx context.Context, n Node) error {
-	r.Changed()
+	r.MarkChanged()
 	for i, ref := range balancersOf(n.wanted) {
 		if n.Balancers[i].State == rollout.Registered {
 			continue
@@ -83,7 +83,7 @@ func (r *Run) recordReadyTimes(ctx context.Context, s Status) error {
 // completed, an instance may still run an etcd member that quorum depends on.
 func (r *Run) completeHooks(ctx context.Context, s Status) error {
 	for _, n := range s.Nodes {
-		if s.MayGo(n.Group).Answer != quorum.Proceed {
+		if s.CheckRemoval(n.Group).Answer != quorum.Proceed {
 			continue
 		}
 		ctx := disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
 )
 
-// A Judgement is the repair decision for one existing group that the manifests keep, after this run's limits are applied.
-type Judgement struct {
+// A RepairDecision is the repair decision for one existing group that the manifests keep, after this run's limits are applied.
+type RepairDecision struct {
 	Group  topology.AutoScalingGroup
 	Facts  repair.Group
 	Advice repair.Advice
@@ -28,10 +28,10 @@ type Judgement struct {
 	terminates, gateOpen bool
 }
 
-// NotJudged returns the decision to wait for a group that could not be evaluated because of err.
-func NotJudged(group topology.AutoScalingGroup, err error) Judgement {
-	reason := condition.Of(condition.GroupNotJudged, "group", group.Ref()).On(group.Ref())
-	return Judgement{Group: group, Err: err, Advice: repair.Advice{Verb: repair.Wait, Group: group.Ref(), Reason: reason}}
+// UndecidedRepair returns the decision to wait for a group that could not be evaluated because of err.
+func UndecidedRepair(group topology.AutoScalingGroup, err error) RepairDecision {
+	reason := condition.Of(condition.GroupNotJudged, "group", group.Ref()).WithSubject(group.Ref())
+	return RepairDecision{Group: group, Err: err, Advice: repair.Advice{Verb: repair.Wait, Group: group.Ref(), Reason: reason}}
 }
 
 // A Repair is a problem of a group, and what this run did about it.
@@ -43,19 +43,19 @@ type Repair struct {
 	Err error
 }
 
-// With returns the repair with err added to its reason. Only an error that is not a wait or a postponement is also stored in
+// WithError returns the repair with err added to its reason. Only an error that is not a wait or a postponement is also stored in
 // Err.
-func (done Repair) With(err error) Repair {
+func (done Repair) WithError(err error) Repair {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
 	case err == nil:
 	case waits && done.Reason.Code == "":
 		done.Reason = wait.Reason
 	case waits && needsOperator(wait.Reason):
-		done.Reason = wait.Reason.On(done.Group).Prefix(done.Reason.String() + "; ")
+		done.Reason = wait.Reason.WithSubject(done.Group).Prefix(done.Reason.String() + "; ")
 	case waits:
 		done.Reason = done.Reason.Suffix("; " + wait.Reason.String())
-	case awsapi.Postponed(err):
+	case awsapi.IsTransient(err):
 		done.Reason = done.Reason.Suffix("; " + awsapi.Explain(err))
 	default:
 		done.Err = err
@@ -80,22 +80,22 @@ func (r *Run) Repair(ctx context.Context) ([]Repair, error) {
 	if seen.ReadOnly() && r.SuspendValidation != nil {
 		r.SuspendValidation(ctx)
 	}
-	repairs := r.Follow(ctx, r.Judge(ctx, seen), r.Do)
-	return append(repairs, NotReleased(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
+	repairs := r.ApplyRepairs(ctx, r.DecideRepairs(ctx, seen), r.ApplyRepair)
+	return append(repairs, ReportReleaseError(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
 }
 
-// NotReleased converts an error from returning a node to service into a repair to report. It returns nil for a nil error.
-func NotReleased(err error) []Repair {
+// ReportReleaseError converts an error from returning a node to service into a repair to report. It returns nil for a nil error.
+func ReportReleaseError(err error) []Repair {
 	if err == nil {
 		return nil
 	}
-	return []Repair{Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.NodeNotGivenBack)}}.With(err)}
+	return []Repair{Repair{Advice: repair.Advice{Verb: repair.Wait, Reason: condition.Of(condition.NodeNotGivenBack)}}.WithError(err)}
 }
 
-// Judge yields the repair decision for each node. It evaluates them lazily, so that each decision accounts for the action taken
+// DecideRepairs yields the repair decision for each node. It evaluates them lazily, so that each decision accounts for the action taken
 // on the previous one.
-func (r *Run) Judge(ctx context.Context, s Status) iter.Seq[Judgement] {
-	return func(yield func(Judgement) bool) {
+func (r *Run) DecideRepairs(ctx context.Context, s Status) iter.Seq[RepairDecision] {
+	return func(yield func(RepairDecision) bool) {
 		for _, n := range s.Nodes {
 			_, exists := s.facts.Groups[n.Group.Name]
 			_, stays := r.Want.Get(n.Group)
@@ -108,24 +108,24 @@ func (r *Run) Judge(ctx context.Context, s Status) iter.Seq[Judgement] {
 
 // judgeNode returns the repair decision for one node. A termination becomes a wait if the quorum gate is closed. It also does if
 // this run has terminated another node, because the status is out of date then.
-func (r *Run) judgeNode(ctx context.Context, s Status, n Node) Judgement {
+func (r *Run) judgeNode(ctx context.Context, s Status, n Node) RepairDecision {
 	facts, err := r.gatherRepairFacts(ctx, s, n)
 	if err != nil {
-		return NotJudged(n.wanted, err)
+		return UndecidedRepair(n.wanted, err)
 	}
-	j := r.RequireImage(ctx, Judgement{Group: n.wanted, Facts: facts.Group, Advice: facts.Judge()})
-	if j.Advice.Verb != repair.End {
+	j := r.RequireImage(ctx, RepairDecision{Group: n.wanted, Facts: facts.Group, Advice: facts.Judge()})
+	if j.Advice.Verb != repair.Terminate {
 		return j
 	}
 	r.brokenGroups = append(r.brokenGroups, n.Group)
-	verdict := s.MayGo(n.Group)
+	verdict := s.CheckRemoval(n.Group)
 	j.terminates = !r.terminatingBroken
 	j.gateOpen = verdict.Answer == quorum.Proceed
 	switch {
 	case !j.gateOpen:
 		due := j.Advice.Reason
 		j.Advice.Verb = repair.Wait
-		j.Advice.Reason = verdict.Reason.On(n.Group).Begun(due.Since).Suffix(" (a repair waits for that: " + due.String() + ")")
+		j.Advice.Reason = verdict.Reason.WithSubject(n.Group).WithSince(due.Since).Suffix(" (a repair waits for that: " + due.String() + ")")
 	case r.terminatingBroken:
 		j.Advice.Verb = repair.Wait
 		j.Advice.Reason = j.Advice.Reason.Suffix(", when the control-plane node that was just terminated has recovered")
@@ -134,11 +134,11 @@ func (r *Run) judgeNode(ctx context.Context, s Status, n Node) Judgement {
 }
 
 // RequireImage turns a repair or a rollback into a wait if the group could not launch the replacement.
-func (r *Run) RequireImage(ctx context.Context, j Judgement) Judgement {
+func (r *Run) RequireImage(ctx context.Context, j RepairDecision) RepairDecision {
 	versionToLaunch := map[repair.Verb]string{
-		repair.End:      j.Facts.Pinned,
-		repair.Return:   j.Facts.Pinned,
-		repair.StepBack: j.Facts.Marks.Halt.Good,
+		repair.Terminate:         j.Facts.Pinned,
+		repair.RollBackInstances: j.Facts.Pinned,
+		repair.RollBackGroup:     j.Facts.Marks.Halt.Good,
 	}
 	version := versionToLaunch[j.Advice.Verb]
 	if version == "" || r.CheckImage == nil {
@@ -167,47 +167,47 @@ func (r *Run) RequireLaunchable(ctx context.Context, group topology.AutoScalingG
 	return nil
 }
 
-// Follow calls do for each decision that needs action, and returns the repairs that an operator should know about.
-func (r *Run) Follow(ctx context.Context, decisions iter.Seq[Judgement], do func(context.Context, Judgement) Repair) []Repair {
+// ApplyRepairs calls do for each decision that needs action, and returns the repairs that an operator should know about.
+func (r *Run) ApplyRepairs(ctx context.Context, decisions iter.Seq[RepairDecision], do func(context.Context, RepairDecision) Repair) []Repair {
 	var repairs []Repair
 	for j := range decisions {
 		r.blockRolloutsIfHalted(j)
 		switch {
 		case j.Err != nil:
-			repairs = append(repairs, Repair{Advice: j.Advice}.With(j.Err))
-		case j.terminates || !j.Advice.Nothing():
+			repairs = append(repairs, Repair{Advice: j.Advice}.WithError(j.Err))
+		case j.terminates || !j.Advice.IsEmpty():
 			repairs = append(repairs, do(ctx, j))
 		}
 	}
-	repairs = slices.DeleteFunc(repairs, func(r Repair) bool { return r.Verb == repair.Forget && r.Err == nil })
+	repairs = slices.DeleteFunc(repairs, func(r Repair) bool { return r.Verb == repair.ClearMarks && r.Err == nil })
 	if slices.ContainsFunc(repairs, func(done Repair) bool { return done.Acted }) {
-		r.Changed()
+		r.MarkChanged()
 	}
 	return repairs
 }
 
-// Do carries out the advice for a control-plane or worker group, with one or rarely two AWS writes. It terminates only
+// ApplyRepair carries out the advice for a control-plane or worker group, with one or rarely two AWS writes. It terminates only
 // control-plane instances: the caller handles those of workers.
-func (r *Run) Do(ctx context.Context, j Judgement) Repair {
+func (r *Run) ApplyRepair(ctx context.Context, j RepairDecision) Repair {
 	if j.terminates {
 		return r.terminateBrokenNode(ctx, j)
 	}
 	done := Repair{Advice: j.Advice, Acted: j.Advice.Verb != repair.Wait}
 	var err error
 	switch j.Advice.Verb {
-	case repair.Notice:
+	case repair.RecordUnhealthy:
 		err = r.Writer.Mark(ctx, j.Group.Name, topology.TagUnhealthy, repair.Mark{At: j.Facts.Now, Instance: j.Advice.Instance, Doubt: j.Advice.Doubt})
-	case repair.Forget:
+	case repair.ClearMarks:
 		err = r.Writer.Unmark(ctx, j.Group.Name, j.Facts.Marks.Old)
 	case repair.Detach, repair.ForceDetach:
 		err = r.Writer.Detach(r.withRecoveryPermits(ctx, disruption.Repair), j.Advice, j.Facts.Now)
 	case repair.Halt:
 		err = r.writeHaltMark(ctx, j)
-	case repair.StepBack:
-		err = r.Writer.StepBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.Good)
-	case repair.Wait, repair.Restore, repair.End, repair.Return: // boot files are restored before any group is evaluated
+	case repair.RollBackGroup:
+		err = r.Writer.RollBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.Good)
+	case repair.Wait, repair.Restore, repair.Terminate, repair.RollBackInstances: // boot files are restored before any group is evaluated
 	}
-	return done.With(err)
+	return done.WithError(err)
 }
 
 // withRecoveryPermits returns a context that permits calls which disrupt no running instance; see [disruption.Recovery].
@@ -217,11 +217,11 @@ func (r *Run) withRecoveryPermits(ctx context.Context, phase disruption.Phase) c
 	})
 }
 
-// MarkEnded records on the group that a broken instance is terminated. Call it before the termination: the next reconcile uses
+// RecordTermination records on the group that a broken instance is terminated. Call it before the termination: the next reconcile uses
 // the mark to recognize the replacement.
-func (r *Run) MarkEnded(ctx context.Context, facts repair.Group, instance string) error {
+func (r *Run) RecordTermination(ctx context.Context, facts repair.Group, instance string) error {
 	if facts.Marks.Halt.Set() || facts.Marks.Ended.Instance == instance {
 		return nil
 	}
-	return r.Writer.Mark(ctx, facts.Ref.Name, topology.TagEnded, facts.EndMark(instance))
+	return r.Writer.Mark(ctx, facts.Ref.Name, topology.TagTerminated, facts.TerminationMark(instance))
 }

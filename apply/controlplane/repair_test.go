@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
@@ -28,7 +28,7 @@ func (s *scene) wantAdvice(code condition.Code) Repair {
 func TestAHealthyControlPlaneIsObservedOnceAndNotChanged(t *testing.T) {
 	s, observed := newScene(t, "1"), 0
 	s.aws = func(*Facts) { observed++ }
-	s.fails = []string{"ZoneDown", "LastLaunch", "StateOf", "Backups"}
+	s.fails = []string{"ZoneDown", "LastLaunch", "DescribeState", "Backups"}
 	s.around = func(func()) error { t.Error("something is changed"); return nil }
 	if got := s.repairs(s.next()); len(got) > 0 || observed != 1 {
 		t.Errorf("%d observations, and the repairs %+v", observed, got)
@@ -167,7 +167,7 @@ func TestNothingRollsInTheReconcileThatTerminatesABrokenNode(t *testing.T) {
 	s.sites["b"].dead = true
 	s.reach(func() bool { return len(s.backups) > 0 })
 	r := s.next()
-	if got := s.repairs(r); len(got) != 1 || got[0].Verb != repair.End || !got[0].Acted {
+	if got := s.repairs(r); len(got) != 1 || got[0].Verb != repair.Terminate || !got[0].Acted {
 		t.Errorf("the repairs are %+v", got)
 	}
 	s.wantEnded("i-2b")
@@ -188,7 +188,7 @@ func TestAVolumeIsTakenOnlyFromAnInstanceThatCannotWrite(t *testing.T) {
 		"terminated":               {trouble{holder: "terminated"}, false, []repair.Verb{repair.Detach, repair.ForceDetach}},
 		"shutting down":            {trouble{holder: "shutting-down"}, false, []repair.Verb{repair.Detach}},
 		"running":                  {trouble{holder: "running"}, false, nil},
-		"EC2 fails to answer":      {trouble{holder: "terminated", fails: []string{"StateOf"}}, false, nil},
+		"EC2 fails to answer":      {trouble{holder: "terminated", fails: []string{"DescribeState"}}, false, nil},
 		"its group is removing it": {trouble{holder: "shutting-down"}, true, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestOnlyARefusalMakesARepairFail(t *testing.T) {
 		"DetachVolume":     {&awsapi.ExpiredPermitError{Operation: "DetachVolume"}, nil},
 		"access denied":    {errRefused, errRefused},
 	} {
-		got := Repair{Advice: repair.Advice{Reason: worded("b is down")}}.With(c.err)
+		got := Repair{Advice: repair.Advice{Reason: worded("b is down")}}.WithError(c.err)
 		if text := got.Reason.String(); !errors.Is(got.Err, c.want) || !strings.Contains(text, "b is down") || !strings.Contains(text, says) {
 			t.Errorf("after %q: error %v, reason %q", c.err, got.Err, text)
 		}

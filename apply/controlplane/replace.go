@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -69,7 +69,7 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 // terminateBrokenNode terminates a broken node with the same moves as a rollout. It takes snapshots, deregisters and drains
 // where that is still possible, and checks the gate again just before the termination. If the gate is open, this run starts no
 // rollout and terminates no second node.
-func (r *Run) terminateBrokenNode(ctx context.Context, j Judgement) Repair {
+func (r *Run) terminateBrokenNode(ctx context.Context, j RepairDecision) Repair {
 	done := Repair{Advice: j.Advice}
 	if j.gateOpen {
 		r.terminatingBroken = true
@@ -85,7 +85,7 @@ func (r *Run) terminateBrokenNode(ctx context.Context, j Judgement) Repair {
 	if _, waits := errors.AsType[*condition.WaitError](err); waits && (!j.gateOpen || p.facts.Ended) {
 		return done // the advice already explains the wait
 	}
-	return done.With(err)
+	return done.WithError(err)
 }
 
 // runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is
@@ -136,7 +136,7 @@ func (p *replacement) updateFacts(s Status) {
 	}
 	p.status = s
 	p.node = s.findNode(p.group.Ref())
-	verdict := s.MayGo(p.group.Ref())
+	verdict := s.CheckRemoval(p.group.Ref())
 	p.result.Verdict = &verdict
 	p.facts.Open = verdict.Answer == quorum.Proceed
 	p.facts.Closed = verdict.Reason
@@ -177,7 +177,7 @@ func (n Node) isNoLongerBroken(halted bool) bool {
 	if halted {
 		return !repair.Failing(n.witnesses)
 	}
-	return !repair.Condemned(n.witnesses)
+	return !repair.IsConfirmedBroken(n.witnesses)
 }
 
 // checkAgain observes the control plane again and updates the facts. It returns a [*condition.WaitError] if the group's instance

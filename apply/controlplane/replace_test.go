@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
@@ -84,7 +84,7 @@ func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
 			if err := s.minutes(10); !strings.Contains(reasonOf(err).String(), "1a") {
 				t.Errorf("the roll does not say that it waits for zone 1a: %v", err)
 			}
-			if err := s.status(s.next()).WorkersWait(s.now); reasonOf(err).Code != condition.WorkersFollow {
+			if err := s.status(s.next()).CheckWorkersMayRoll(s.now); reasonOf(err).Code != condition.WorkersFollow {
 				t.Errorf("workers do not wait: %v", err)
 			}
 			s.wantEnded("i-1a")
@@ -92,7 +92,7 @@ func TestTheNextZoneStaysInServiceUntilTheLastOneLacksNothing(t *testing.T) {
 
 			s.trouble = trouble{}
 			s.reach(s.all("2"))
-			if err := s.status(s.next()).WorkersWait(s.now); err != nil {
+			if err := s.status(s.next()).CheckWorkersMayRoll(s.now); err != nil {
 				t.Errorf("workers still wait: %v", err)
 			}
 		})

@@ -108,8 +108,8 @@ func (r *Run) Check(ctx context.Context) (Status, error) {
 // Seen returns the status from before the first step, or nil if the control plane was not observed.
 func (r *Run) Seen() *Status { return r.seen }
 
-// Changed records that this run has changed something, so that [Run.Status] observes again.
-func (r *Run) Changed() { r.changed.Store(true) }
+// MarkChanged records that this run has changed something, so that [Run.Status] observes again.
+func (r *Run) MarkChanged() { r.changed.Store(true) }
 
 // plannedOrFreshStatus reuses the status from planning. It observes again if that is missing, is stale, or was taken without
 // Kubernetes although this run has access to it.

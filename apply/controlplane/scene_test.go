@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -57,7 +57,7 @@ type trouble struct {
 
 var (
 	errRefused = errors.New("access denied")
-	budget     = kube.Progress{Blocked: []kube.Blocked{{Pod: "shop/db-0", Owner: "StatefulSet/db", Reason: "its budget allows no eviction"}}}
+	budget     = kube.Progress{Blocked: []kube.BlockedPod{{Pod: "shop/db-0", Owner: "StatefulSet/db", Reason: "its budget allows no eviction"}}}
 )
 
 // newScene runs version 1, and its manifests want the given one.
@@ -286,12 +286,12 @@ func (s *scene) KeepBootFiles(_ context.Context, group topology.Ref, version str
 	return s.do(func() { s.bootFiles[letterOf(group.Name)] = version })
 }
 
-// Settle checks in every story that the way back is recorded before the pin moves (ADR 14 and 15).
-func (s *scene) Settle(ctx context.Context, group topology.AutoScalingGroup) error {
+// UpdateGroup checks in every story that the way back is recorded before the pin moves (ADR 14 and 15).
+func (s *scene) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
 	if l := letterOf(group.Name); s.marks(l).From.Version != "1" || s.bootFiles[l] != "1" {
 		s.t.Errorf("the pin of %s moves with no way back: tags %v, boot files of version %q", l, s.sites[l].marks, s.bootFiles[l])
 	}
-	return s.world.Settle(ctx, group)
+	return s.world.UpdateGroup(ctx, group)
 }
 
 func (s *scene) ImageOf(_ context.Context, _ topology.Ref, version string) (string, error) {
@@ -306,8 +306,8 @@ func (s *scene) LastLaunch(context.Context, string) (repair.Launch, error) {
 	return s.lastLaunch, s.failure("LastLaunch")
 }
 
-func (s *scene) StateOf(context.Context, string) (string, time.Time, error) {
-	return s.holder, time.Time{}, s.failure("StateOf")
+func (s *scene) DescribeState(context.Context, string) (string, time.Time, error) {
+	return s.holder, time.Time{}, s.failure("DescribeState")
 }
 
 func (s *scene) Detach(_ context.Context, a repair.Advice, _ time.Time) error {

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kube"
@@ -103,9 +103,9 @@ type Member struct {
 // Ready reports whether the node is ready in AWS, etcd and Kubernetes.
 func (n Node) Ready() bool { return len(n.NotReady) == 0 }
 
-// Unseen reports whether the node is not ready only because it could not be observed.
-func (n Node) Unseen() bool {
-	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.Unseen() })
+// IsUnobservable reports whether the node is not ready only because it could not be observed.
+func (n Node) IsUnobservable() bool {
+	return !n.Ready() && !slices.ContainsFunc(n.NotReady, func(c condition.Condition) bool { return !c.IsUnobservable() })
 }
 
 // isNotReadyInKubernetes reports whether the node is NotReady or has not joined. It is false if Kubernetes does not answer.
@@ -133,8 +133,8 @@ func (s Status) Ready() bool {
 	return !s.ReadOnly() && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return !n.Ready() })
 }
 
-// Reached reports whether at least one etcd member was observed to be healthy.
-func (s Status) Reached() bool {
+// HasHealthyMember reports whether at least one etcd member was observed to be healthy.
+func (s Status) HasHealthyMember() bool {
 	return slices.ContainsFunc(s.Etcd, func(r etcdclient.Report) bool {
 		return slices.ContainsFunc(r.Members, func(m quorum.Member) bool { return m.Health == quorum.Healthy })
 	})

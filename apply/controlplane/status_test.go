@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 )
 
 func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
@@ -26,7 +26,7 @@ func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 	if c.Ready() || !reflect.DeepEqual(c.Missing, c.NotReady) || !slices.Equal(c.Leads(), []string{"events"}) {
 		t.Errorf("c lacks a volume: %+v", c)
 	}
-	if answer := s.MayGo(a.Group).Answer; answer != quorum.Wait {
+	if answer := s.CheckRemoval(a.Group).Answer; answer != quorum.Wait {
 		t.Errorf("a may go: %s", answer)
 	}
 }

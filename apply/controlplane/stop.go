@@ -21,7 +21,7 @@ func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 	}
 	var waits []condition.Condition
 	for _, etcd := range s.Etcd {
-		b := all.Of(etcd.Name, r.Now(), cmp.Or(s.rolling[s.Nodes[0].Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
+		b := all.Summarize(etcd.Name, r.Now(), cmp.Or(s.rolling[s.Nodes[0].Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
 		switch {
 		case b.Fresh:
 		case b.Pending == "" && b.Lack != "":

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/topology"
@@ -37,7 +37,7 @@ func (s Status) addEtcdWitnesses() {
 			continue
 		}
 		n.witnesses = slices.Insert(n.witnesses, 0, s.etcdWitness(*n))
-		if !repair.Condemned(n.witnesses) && !s.hasNoWitnessLeft(*n) {
+		if !repair.IsConfirmedBroken(n.witnesses) && !s.hasNoWitnessLeft(*n) {
 			s.markSilentMembersUnknown(*n)
 		}
 	}
@@ -55,7 +55,7 @@ func (s Status) hasNoWitnessLeft(n Node) bool {
 // but stops once some check says healthy and none says unhealthy.
 func (o Observer) askWitnesses(ctx context.Context, s Status, n Node) []repair.Witness {
 	all := []repair.Witness{s.balancerWitness(n), s.kubeletWitness(n)}
-	anySays := func(result repair.Word) bool {
+	anySays := func(result repair.CheckResult) bool {
 		return slices.ContainsFunc(all, func(w repair.Witness) bool { return w.Says == result })
 	}
 	for _, ask := range []func(context.Context, Status, Node) repair.Witness{o.apiServerWitness, o.ec2Witness} {

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/topology"
@@ -98,7 +98,7 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 			for _, w := range s.Nodes[1].witnesses {
 				said = append(said, w.Name+": "+w.Why)
 			}
-			if got := repair.Condemned(s.Nodes[1].witnesses); got != c.condemned || !strings.Contains(strings.Join(said, "\n"), c.why) {
+			if got := repair.IsConfirmedBroken(s.Nodes[1].witnesses); got != c.condemned || !strings.Contains(strings.Join(said, "\n"), c.why) {
 				t.Errorf("condemned: %v, by\n%s", got, strings.Join(said, "\n"))
 			}
 			want := quorum.Unknown
@@ -118,8 +118,8 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 	b.Instance = "i-b"
 	Observer{Reader: checked{checks: passed}}.collectWitnesses(t.Context(), s)
 	s.addEtcdWitnesses()
-	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.Condemned(b.witnesses) {
-		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.Condemned(b.witnesses))
+	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.IsConfirmedBroken(b.witnesses) {
+		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.IsConfirmedBroken(b.witnesses))
 	}
 }
 
@@ -173,7 +173,7 @@ func TestAWorkerWithoutANodeIsCondemnedByItsLoadBalancersUnlessOneCallsItHealthy
 	} {
 		o := Observer{Reader: balanced{checked{checks: c.checks}, map[topology.Ref]map[string]TargetState{web: {"i-1": c.web}, api: {"i-1": c.api}}}}
 		all, err := o.WorkerWitnesses(t.Context(), topology.AutoScalingGroup{TargetGroups: []topology.Ref{web, api}}, "i-1")
-		if err != nil || repair.Condemned(append(all, repair.Witness{Name: "node", Says: repair.Unhealthy})) != c.condemned {
+		if err != nil || repair.IsConfirmedBroken(append(all, repair.Witness{Name: "node", Says: repair.Unhealthy})) != c.condemned {
 			t.Errorf("%s: %+v, %v", name, all, err)
 		}
 	}

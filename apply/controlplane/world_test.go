@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/kube"
@@ -185,7 +185,7 @@ func (w *world) roll(r *Run, c diff.Change) error {
 	group, _ := topology.Find[topology.AutoScalingGroup](w.want, c.Ref)
 	result, err := r.Replace(context.Background(), s, group)
 	if result.Acted {
-		r.Changed()
+		r.MarkChanged()
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func (w *world) ZoneDown(context.Context, string) (bool, error)      { return fa
 func (w *world) LastLaunch(context.Context, string) (repair.Launch, error) {
 	return repair.Launch{}, nil
 }
-func (w *world) StateOf(context.Context, string) (string, time.Time, error) {
+func (w *world) DescribeState(context.Context, string) (string, time.Time, error) {
 	return "terminated", time.Time{}, nil
 }
 
@@ -305,10 +305,10 @@ func (w *world) Unmark(_ context.Context, group string, keys []string) error {
 }
 
 func (w *world) KeepBootFiles(context.Context, topology.Ref, string) error { return w.do(func() {}) }
-func (w *world) Settle(_ context.Context, group topology.AutoScalingGroup) error {
-	return w.StepBack(context.Background(), group.Name, "2")
+func (w *world) UpdateGroup(_ context.Context, group topology.AutoScalingGroup) error {
+	return w.RollBack(context.Background(), group.Name, "2")
 }
-func (w *world) StepBack(_ context.Context, group, version string) error {
+func (w *world) RollBack(_ context.Context, group, version string) error {
 	return w.do(func() { w.sites[letterOf(group)].pinned = version })
 }
 func (w *world) ImageOf(context.Context, topology.Ref, string) (string, error) { return "", nil }

@@ -51,11 +51,11 @@ var repeatableKinds = []topology.Kind{
 	topology.KindRouteTable, topology.KindElasticIP, topology.KindNATGateway, topology.KindVolume,
 }
 
-// Repeatable reports whether repeating a create request could create a duplicate resource of this kind.
-func Repeatable(kind topology.Kind) bool { return slices.Contains(repeatableKinds, kind) }
+// CanDuplicate reports whether repeating a create request could create a duplicate resource of this kind.
+func CanDuplicate(kind topology.Kind) bool { return slices.Contains(repeatableKinds, kind) }
 
-// Logged reports whether creations of this kind are logged. Files in S3 are not, because S3's reads are strongly consistent.
-func Logged(kind topology.Kind) bool {
+// IsLogged reports whether creations of this kind are logged. Files in S3 are not, because S3's reads are strongly consistent.
+func IsLogged(kind topology.Kind) bool {
 	return kind != topology.KindStoreFile && kind != topology.KindStoreSecret
 }
 

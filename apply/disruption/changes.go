@@ -30,7 +30,7 @@ func NeedsGate(c diff.Change) bool {
 // applyHarmless returns have with those changes from want that cannot disrupt a control-plane group. It is an allowlist: a
 // change to any field that is not named here needs the quorum gate.
 func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
-	next := Attach(have, want)
+	next := AttachBalancers(have, want)
 	next.Tags = want.Tags
 	next.Metrics = want.Metrics
 	next.ProtectFromScaleIn = want.ProtectFromScaleIn
@@ -51,9 +51,9 @@ func ownedClassicELBs(g topology.AutoScalingGroup) []topology.Ref {
 	return slices.DeleteFunc(slices.Clone(g.ClassicLoadBalancers), func(ref topology.Ref) bool { return ref.Kind != topology.KindClassicELB })
 }
 
-// Attach returns have with the target groups and Classic load balancers of want added, and none removed. It also turns off the
+// AttachBalancers returns have with the target groups and Classic load balancers of want added, and none removed. It also turns off the
 // ELB health check unless want has it, because a new load balancer could otherwise make Auto Scaling replace instances.
-func Attach(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
+func AttachBalancers(have, want topology.AutoScalingGroup) topology.AutoScalingGroup {
 	have.TargetGroups = topology.SortRefs(slices.Concat(have.TargetGroups, want.TargetGroups))
 	have.ClassicLoadBalancers = topology.SortRefs(slices.Concat(have.ClassicLoadBalancers, want.ClassicLoadBalancers))
 	have.BalancerHealth = have.BalancerHealth && want.BalancerHealth

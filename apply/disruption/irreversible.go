@@ -19,9 +19,9 @@ func IsIrreversible(c diff.Change) bool {
 	if want.Role != topology.ControlPlane && want.Role != topology.APIServer {
 		return ChangesEtcdVersion(c)
 	}
-	targetMinor, _ := topology.Minor(want.KubernetesVersion)
+	targetMinor, _ := topology.MinorVersion(want.KubernetesVersion)
 	isOlder := func(version string) bool {
-		minor, known := topology.Minor(version)
+		minor, known := topology.MinorVersion(version)
 		return known && minor < targetMinor
 	}
 	have, _ := c.Have.(topology.AutoScalingGroup)

@@ -198,7 +198,7 @@ func (m *Monitor) Health(group topology.Ref) repair.Health {
 	if t == nil {
 		return repair.Health{Unproven: m.err != nil}
 	}
-	overdue := t.Overdue(group)
+	overdue := t.OverdueCause(group)
 	halt := t.HaltCause(group)
 	return repair.Health{
 		Unproven:  !t.IsGroupValidated(group),
@@ -239,7 +239,7 @@ func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	case why.Who.Person(), m.tracker.HasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
 	case why.Code != "":
-		return wait.Suffix(": "+why.String()).Lasting(why.Since, why.Until)
+		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
 	}
 	return wait
 }

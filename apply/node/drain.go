@@ -55,7 +55,7 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 // flagOverdueDrain records the group as overdue if the drain has exceeded its time limit. It also sets progress.Overdue,
 // unless the drain will be forced later and so needs no operator.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
-	if settings := r.cfg.Rolling[group]; !progress.Empty() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
+	if settings := r.cfg.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
 		r.overdue.add(group.Name)
 		progress.Overdue = settings.ForceAfter == 0
 	}
@@ -73,7 +73,7 @@ func (r *Remover) hasDrainedFor(node kube.Node, d time.Duration) bool {
 func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnected string, err error) {
 	ctx = r.WithPermits(ctx, disruption.Finish, time.Now)
 	refs := sortedRefs(w.balancers)
-	states, err := r.cfg.Resources.Balancers.With(w.balancers).Health(ctx, refs)
+	states, err := r.cfg.Resources.Balancers.WithBindings(w.balancers).Health(ctx, refs)
 	if err != nil {
 		return "", err
 	}
@@ -97,7 +97,7 @@ func (r *Remover) deregisterWorker(ctx context.Context, w worker) (stillConnecte
 
 // registerWorker registers an instance that returns to service with the load balancers of its group.
 func (r *Remover) registerWorker(ctx context.Context, instance string, balancers topology.Bindings) error {
-	b := r.cfg.Resources.Balancers.With(balancers)
+	b := r.cfg.Resources.Balancers.WithBindings(balancers)
 	for _, ref := range sortedRefs(balancers) {
 		if err := b.Register(ctx, ref, instance); err != nil && !isDenied(err) {
 			return fmt.Errorf("register %s with %s: %w", instance, ref.Name, err)

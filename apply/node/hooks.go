@@ -22,7 +22,7 @@ func (r *Remover) completeHooks(ctx context.Context, group topology.Ref, live co
 		if err != nil {
 			return err
 		}
-		if !progress.Empty() {
+		if !progress.IsDrained() {
 			continue // the instance was terminated in mid-drain, and still has pods
 		}
 		if err := r.completeOwnHooks(ctx, group, i.ID); err != nil {

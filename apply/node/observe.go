@@ -60,7 +60,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 		}
 	}
 	now := time.Now()
-	live, err := r.groups.Live(ctx, group)
+	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return state, nil, err
 	}
@@ -68,7 +68,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 	state.Settings = r.cfg.Rolling[group.Ref()]
 	for _, m := range r.cfg.Instances {
 		inGroup := m.Group == group.Ref() || m.Detached == group.Ref()
-		if !inGroup || m.Warm() {
+		if !inGroup || m.IsInWarmPool() {
 			continue
 		}
 		w := worker{Instance: newPaceInstance(m, group, live, isOld(m)), observedAt: now}
@@ -98,7 +98,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 func newPaceInstance(m topology.Instance, group topology.AutoScalingGroup, live asgtypes.AutoScalingGroup, old bool) pace.Instance {
 	instance := pace.Instance{
 		ID: m.ID, Zone: m.Zone, Launched: m.Launched, Old: old,
-		Detached: m.Detached == group.Ref(), Leaving: m.Gone(), Ready: m.State == "running",
+		Detached: m.Detached == group.Ref(), Leaving: m.IsGone(), Ready: m.State == "running",
 	}
 	if instance.Detached {
 		return instance

@@ -72,7 +72,7 @@ func (r *Remover) scaleDown(ctx context.Context, group topology.AutoScalingGroup
 		return false, err
 	}
 	surplus := r.cfg.Plan.Change(group.Ref()).Surplus()
-	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.Among(surplus, m) })
+	state, workers, err := r.advanceDrains(ctx, group, func(m topology.Instance) bool { return diff.ContainsInstance(surplus, m) })
 	if err != nil {
 		return false, err
 	}
@@ -129,7 +129,7 @@ func (r *Remover) DeleteGroup(ctx context.Context, group topology.AutoScalingGro
 
 // drainGroup drains and terminates the instances of a group. It returns nil once the group can be deleted.
 func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGroup, mayDrain func(context.Context) error) error {
-	live, err := r.groups.Live(ctx, group)
+	live, err := r.groups.Describe(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) 
 			return nil // an attached instance would wait at the hook, and be abandoned
 		}
 	}
-	failed := slices.DeleteFunc(topology.Members(group.Ref(), r.cfg.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
+	failed := slices.DeleteFunc(topology.ActiveInstances(group.Ref(), r.cfg.Instances), func(m topology.Instance) bool { return m.Template == group.Template })
 	nodes, _ := r.cfg.Health.Nodes()
 	for _, m := range r.cfg.Instances {
 		isHealthy := m.State == "running" && (r.cfg.Kubernetes == nil || nodes[m.ID].Ready)

@@ -65,7 +65,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 	untainted := 0
 	for _, m := range r.cfg.Instances {
 		node := r.withRemovalReason(nodes[m.ID], m)
-		isServing := m.InService() || !m.Detached.IsZero() && !m.Gone()
+		isServing := m.InService() || !m.Detached.IsZero() && !m.IsGone()
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
@@ -111,7 +111,7 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node kube.Node) error {
 	group, attached := topology.Find[topology.AutoScalingGroup](r.cfg.Have, m.Group)
 	if attached && group.Role != topology.ControlPlane && !node.Draining.IsZero() {
-		live, err := r.groups.Live(ctx, group)
+		live, err := r.groups.Describe(ctx, group)
 		if err != nil {
 			return err
 		}

@@ -142,7 +142,7 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		}
 		left := cmp.Or(w.progress.Sentence(), "it is schedulable again")
 		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
-	case pace.Replace, pace.End:
+	case pace.Replace, pace.Remove:
 	}
 	if w.hasNode && !w.drainAdvanced {
 		if w.progress, err = m.drainWorker(ctx, m.group.Ref(), w); err != nil {
@@ -150,9 +150,9 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 		}
 	}
 	switch {
-	case !w.progress.Empty():
-		return w.progress.Wait(w.ID, w.Zone), nil
-	case verb == pace.End:
+	case !w.progress.IsDrained():
+		return w.progress.WaitCondition(w.ID, w.Zone), nil
+	case verb == pace.Remove:
 		return m.terminateSurplus(ctx, w)
 	}
 	reason = condition.Of(condition.InstanceReplaced, "instance", w.ID, "zone", w.Zone)
@@ -175,7 +175,7 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 	if w.Detached {
 		return reason, m.aws.terminateInEC2(ctx, w.ID)
 	}
-	live, err := m.groups.Live(ctx, m.group)
+	live, err := m.groups.Describe(ctx, m.group)
 	if err != nil {
 		return reason, err
 	}
@@ -195,7 +195,7 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 func (m *removal) swapForSpare(ctx context.Context, w worker) error {
 	spare := m.spares[0]
 	m.spares = m.spares[1:]
-	live, err := m.groups.Live(ctx, m.group)
+	live, err := m.groups.Describe(ctx, m.group)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (m *removal) swapForSpare(ctx context.Context, w worker) error {
 		}
 	}
 	attachErr := m.aws.attach(ctx, m.group.Name, spare)
-	if awsapi.Postponed(attachErr) {
+	if awsapi.IsTransient(attachErr) {
 		return attachErr // the spare may have been attached anyway
 	}
 	// If AWS refused to attach the spare, the group launches a replacement instead, and the spare is replaced later.

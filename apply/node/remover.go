@@ -109,13 +109,13 @@ func NewRemover(cfg Config) *Remover {
 // IsOld reports whether the plan replaces or removes an instance.
 func (r *Remover) IsOld(m topology.Instance) bool {
 	plan := r.cfg.Plan
-	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.Among(c.Old, m) })
+	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
 }
 
 // withRemovalReason returns the node with Stale and Surplus set. They come from the plan, not from Kubernetes.
 func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
 	node.Stale = r.isStale(m)
-	node.Surplus = diff.Among(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
+	node.Surplus = diff.ContainsInstance(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
 	return node
 }
 

@@ -27,7 +27,7 @@ func (r *Remover) NewStop(ctx context.Context) *Stop {
 func (s *Stop) listWorkers(group topology.Ref) []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(s.r.cfg.Instances), func(m topology.Instance) bool {
 		inGroup := m.Group == group || m.Detached == group
-		runsPods := m.Role.RunsWorkloads() && !m.Gone() && !m.Warm()
+		runsPods := m.Role.RunsWorkloads() && !m.IsGone() && !m.IsInWarmPool()
 		return !inGroup || !runsPods
 	})
 }
@@ -75,8 +75,8 @@ func (s *Stop) DrainGroup(ctx context.Context, group topology.AutoScalingGroup) 
 		if err != nil {
 			return err
 		}
-		if !progress.Empty() {
-			waits = append(waits, progress.Wait(m.ID, m.Zone))
+		if !progress.IsDrained() {
+			waits = append(waits, progress.WaitCondition(m.ID, m.Zone))
 		}
 	}
 	if len(waits) > 0 {

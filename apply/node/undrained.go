@@ -53,7 +53,7 @@ func (u Undrained) SetDesiredToZero(ctx context.Context, group string) error {
 // ScaleToZero sets a group's minimum size and desired capacity to zero, and lowers its maximum to maxSize. In later reconciles
 // it terminates the instances that Auto Scaling leaves running.
 func (u Undrained) ScaleToZero(ctx context.Context, group topology.AutoScalingGroup, maxSize int) error {
-	live, err := u.r.groups.Live(ctx, group)
+	live, err := u.r.groups.Describe(ctx, group)
 	if err != nil {
 		return err
 	}
@@ -87,9 +87,9 @@ func (u Undrained) terminateLingering(ctx context.Context, group topology.AutoSc
 	return nil
 }
 
-// EmptyLoadBalancer deregisters all instances from a Classic load balancer that is to be deleted, so that their connections
+// DeregisterAllInstances deregisters all instances from a Classic load balancer that is to be deleted, so that their connections
 // drain. It does nothing for a resource of another kind.
-func (r *Remover) EmptyLoadBalancer(ctx context.Context, balancer topology.Ref) error {
+func (r *Remover) DeregisterAllInstances(ctx context.Context, balancer topology.Ref) error {
 	if balancer.Kind != topology.KindClassicELB {
 		return nil
 	}

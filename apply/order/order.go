@@ -57,12 +57,12 @@ func Steps(plan diff.Plan, status Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(sortKey(a.Ref), sortKey(b.Ref)) })
 
-	if i := slices.IndexFunc(changes, diff.Change.Restores); i >= 0 { // the other steps run once the control plane is stopped
+	if i := slices.IndexFunc(changes, diff.Change.RestoresEtcd); i >= 0 { // the other steps run once the control plane is stopped
 		first := Step{Change: changes[i]}
 		plan.Changes = slices.Delete(changes, i, i+1)
 		return slices.Insert(Steps(plan, status), 0, first)
 	}
-	if plan.EndsCluster() {
+	if plan.IsTeardown() {
 		return orderTeardown(changes)
 	}
 	if plan.Stops() {
@@ -141,7 +141,7 @@ func groupByPhase(changes []diff.Change) phases {
 			phase = &byPhase.revocations
 		case c.Effect == diff.Delete:
 			phase = &byPhase.removals
-		case c.Effect == diff.Roll || c.MovesKarpenter() || disruption.NeedsGate(c):
+		case c.Effect == diff.Roll || c.ReplacesKarpenterNodes() || disruption.NeedsGate(c):
 			phase = &byPhase.rollouts
 		case c.Ref.Kind == topology.KindAutoScalingGroup:
 			phase = &byPhase.groups
@@ -278,7 +278,7 @@ var implicitDependencies = map[topology.Kind]topology.Kind{
 
 // addonChannel is the file that lists the addons. It must be written after them, because the control plane applies an addon only
 // once, when it sees a new hash in this file.
-var addonChannel = topology.StoreFile{Path: topology.Channel}.Ref()
+var addonChannel = topology.StoreFile{Path: topology.BootstrapChannel}.Ref()
 
 // sortKey returns the key by which a change is sorted. It puts the addon channel after the other files in its folder.
 func sortKey(ref topology.Ref) topology.Ref {
@@ -293,7 +293,7 @@ func dependsOn(r topology.Resource, other topology.Ref) bool {
 	if r.Ref() == addonChannel && other != addonChannel && strings.HasPrefix(other.Name, "addons/") {
 		return true
 	}
-	return slices.Contains(topology.Needs(r), other) || implicitDependencies[r.Ref().Kind] == other.Kind
+	return slices.Contains(topology.Dependencies(r), other) || implicitDependencies[r.Ref().Kind] == other.Kind
 }
 
 // orderByDependency returns steps that each wait for their dependencies, both in changes and in earlier. changes must be sorted
@@ -314,7 +314,7 @@ func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 		}
 		why := "nothing that it needs has to change first"
 		if len(after) > 0 {
-			why = "it needs " + printable.Some(after, 3, ", ")
+			why = "it needs " + printable.JoinFirst(after, 3, ", ")
 		}
 		steps = append(steps, Step{Change: c, After: after, Why: why})
 	}
@@ -344,7 +344,7 @@ func orderByReverseDependency(changes []diff.Change, earlier []Step, why string)
 		dependents := findDependents(c.Ref, changes)
 		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(after), dependents...)), Why: why}
 		if len(dependents) > 0 {
-			step.Why = why + ", and " + printable.Some(dependents, 3, ", ") + " must be gone first"
+			step.Why = why + ", and " + printable.JoinFirst(dependents, 3, ", ") + " must be gone first"
 		}
 		steps = append(steps, step)
 	}

@@ -96,7 +96,7 @@ func TestEveryStepStandsBehindWhatItWaitsFor(t *testing.T) {
 
 // A control plane that reads a new hash beside the old manifest applies that one, and never the new one.
 func TestTheChannelIsWrittenAfterItsAddonsAndBeforeAnyRoll(t *testing.T) {
-	channel, addon := topology.StoreFile{Path: topology.Channel}, topology.StoreFile{Path: "addons/coredns.addons.k8s.io/k8s-1.12.yaml"}
+	channel, addon := topology.StoreFile{Path: topology.BootstrapChannel}, topology.StoreFile{Path: "addons/coredns.addons.k8s.io/k8s-1.12.yaml"}
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.InPlace, channel), change(diff.InPlace, addon), change(diff.Roll, master("a"))}}, nil)
 	got := map[topology.Ref][]topology.Ref{}
 	for _, s := range steps {

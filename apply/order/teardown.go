@@ -20,7 +20,7 @@ func orderTeardown(changes []diff.Change) []Step {
 		switch {
 		case c.Effect == diff.Retire:
 			volumes = append(volumes, c)
-		case OnInstances(c.Have) && c.Ref.Kind != topology.KindAutoScalingGroup:
+		case IsGroupOrAttached(c.Have) && c.Ref.Kind != topology.KindAutoScalingGroup:
 			attached = append(attached, c)
 		case c.Ref.Kind != topology.KindAutoScalingGroup:
 			others = append(others, c)
@@ -37,9 +37,9 @@ func orderTeardown(changes []diff.Change) []Step {
 	return append(steps, afterAll(volumes, steps, "etcd's data goes last, and a snapshot of it stays")...)
 }
 
-// OnInstances reports whether a resource is an Auto Scaling group or depends on one. During cluster deletion, only these
+// IsGroupOrAttached reports whether a resource is an Auto Scaling group or depends on one. During cluster deletion, only these
 // resources are deleted while instances still exist.
-func OnInstances(r topology.Resource) bool {
+func IsGroupOrAttached(r topology.Resource) bool {
 	return r.Ref().Kind == topology.KindAutoScalingGroup ||
-		slices.ContainsFunc(topology.Needs(r), func(ref topology.Ref) bool { return ref.Kind == topology.KindAutoScalingGroup })
+		slices.ContainsFunc(topology.Dependencies(r), func(ref topology.Ref) bool { return ref.Kind == topology.KindAutoScalingGroup })
 }

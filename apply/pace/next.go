@@ -49,8 +49,8 @@ const (
 	Detach Verb = "detach"
 	// Replace drains the instance and then terminates it. Repeating the action resumes it.
 	Replace Verb = "replace"
-	// End drains and terminates the instance without a replacement, so the group shrinks. Repeating the action resumes it.
-	End Verb = "end"
+	// Remove drains and terminates the instance without a replacement, so the group shrinks. Repeating the action resumes it.
+	Remove Verb = "end"
 	// SetAside makes a blocked node schedulable again, and postpones it until the other instances are done.
 	SetAside Verb = "set aside"
 )
@@ -121,7 +121,7 @@ type groupState struct {
 
 func newGroupState(g Group) groupState {
 	s := groupState{Group: g}
-	s.maxSurge, s.maxUnavailable = g.Settings.Pace(g.Desired)
+	s.maxSurge, s.maxUnavailable = g.Settings.SurgeAndUnavailable(g.Desired)
 	for _, inst := range g.Instances {
 		if inst.Leaving {
 			s.terminating++

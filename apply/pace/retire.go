@@ -12,13 +12,13 @@ func Retire(g Group) Decision {
 	for _, inst := range s.old {
 		if inst.Draining {
 			inProgress++
-			d.Actions = append(d.Actions, Action{End, inst.ID})
+			d.Actions = append(d.Actions, Action{Remove, inst.ID})
 		}
 	}
 	for _, inst := range s.old {
 		if !inst.Draining && inProgress < max(1, s.maxSurge+s.maxUnavailable) {
 			inProgress++
-			d.Actions = append(d.Actions, Action{End, inst.ID})
+			d.Actions = append(d.Actions, Action{Remove, inst.ID})
 		}
 	}
 	if len(d.Actions) == 0 {

@@ -66,7 +66,7 @@ func (a alarms) findARN(ctx context.Context, name string) (*string, error) {
 func (a alarms) putAlarm(ctx context.Context, t task[topology.Alarm]) error {
 	want := t.want
 	_, err := a.clients.CloudWatch.PutMetricAlarm(ctx, &cloudwatch.PutMetricAlarmInput{
-		AlarmName: &want.Name, AlarmDescription: awsapi.Present(want.Description), Tags: alarmTags(want.Tags),
+		AlarmName: &want.Name, AlarmDescription: awsapi.StringOrNil(want.Description), Tags: alarmTags(want.Tags),
 		Namespace: &want.Namespace, MetricName: &want.Metric, Dimensions: dimensionsOf(t), Statistic: cwtypes.Statistic(want.Statistic),
 		ComparisonOperator: cwtypes.ComparisonOperator(want.Comparison), Threshold: &want.Threshold, Period: aws.Int32(int32(want.Period)),
 		EvaluationPeriods: aws.Int32(int32(want.Periods)), DatapointsToAlarm: aws.Int32(int32(want.Datapoints)), TreatMissingData: &want.MissingData,

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -60,7 +60,7 @@ func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
 	if err != nil || len(status.Nodes) != 1 || len(advice) != 1 {
 		t.Fatalf("%+v, %v, %v", status.Nodes, advice, err)
 	}
-	if a := advice[0]; a.Group != group.Ref() || a.Verb != repair.Notice || !strings.Contains(a.Reason.String(), "is not attached") {
+	if a := advice[0]; a.Group != group.Ref() || a.Verb != repair.RecordUnhealthy || !strings.Contains(a.Reason.String(), "is not attached") {
 		t.Errorf("an instance that lacks its volume an hour after its launch: %+v", a)
 	}
 	if _, advice, err = watcher.Advise(t.Context(), apply.Input{Target: apply.Target{Want: w.Topology(t)}, Observed: apply.Observed{Bindings: w.IDs()}}); err != nil || advice != nil {

@@ -80,7 +80,7 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 		VPCZoneIdentifier: aws.String(strings.Join(t.idsOf(want.Subnets), ",")), TargetGroupARNs: t.idsOf(want.TargetGroups),
 		LoadBalancerNames:                t.idsOf(want.ClassicLoadBalancers),
 		NewInstancesProtectedFromScaleIn: &want.ProtectFromScaleIn, CapacityRebalance: &want.CapacityRebalance,
-		MaxInstanceLifetime: awsapi.Positive(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
+		MaxInstanceLifetime: awsapi.Int32OrNil(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
 	})
 	if err != nil && isPropagating(err) {
 		return "", condition.Wait(NotShown("the new instance profile or template"))
@@ -109,7 +109,7 @@ func isPropagating(err error) bool {
 		return false // Quorate does not create AMIs, so waiting would not help
 	}
 	text := strings.ToLower(err.Error())
-	return awsapi.Propagating(err) || strings.Contains(text, "does not exist")
+	return awsapi.IsIAMPropagating(err) || strings.Contains(text, "does not exist")
 }
 
 // isImageMissing reports whether Auto Scaling rejected a launch template version because of its AMI.
@@ -121,7 +121,7 @@ func isImageMissing(err error) bool {
 // adopt handles a name conflict, and never returns an ID. If the cluster owns the existing group, it returns a wait error,
 // because AWS may still be deleting that group. Otherwise the name conflict is an error.
 func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
-	found, err := g.Live(ctx, t.want)
+	found, err := g.Describe(ctx, t.want)
 	if err != nil {
 		return "", err
 	}
@@ -145,7 +145,7 @@ func listClusterGroups(ctx context.Context, api *autoscaling.Client, cluster str
 	pages := autoscaling.NewDescribeAutoScalingGroupsPaginator(api, &autoscaling.DescribeAutoScalingGroupsInput{
 		Filters: []asgtypes.Filter{{Name: aws.String("tag:" + topology.OwnershipTag(cluster)), Values: []string{string(topology.Owned)}}},
 	})
-	return awsapi.All(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
+	return awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeAutoScalingGroupsOutput) []asgtypes.AutoScalingGroup {
 		return p.AutoScalingGroups
 	})
 }
@@ -248,7 +248,7 @@ func (g Groups) checkNewMaxSize(ctx context.Context, t task[topology.AutoScaling
 	if t.want.Max >= t.have.Max {
 		return nil
 	}
-	live, err := g.Live(ctx, t.want)
+	live, err := g.Describe(ctx, t.want)
 	if n := len(ActiveInstances(live)); err == nil && n > t.want.Max {
 		return condition.Wait(condition.Of(condition.InstancesCame, "count", n))
 	}
@@ -280,9 +280,9 @@ func groupTags(group string, tags topology.Tags, propagate bool) []asgtypes.Tag 
 	})
 }
 
-// Start sets the minimum size of an empty group, so that it launches instances again, and raises the maximum size if needed. If
+// SetMinSize sets the minimum size of an empty group, so that it launches instances again, and raises the maximum size if needed. If
 // subnetIDs is nil, the group keeps its subnets.
-func (g Groups) Start(ctx context.Context, group topology.AutoScalingGroup, minSize int, subnetIDs []string) error {
+func (g Groups) SetMinSize(ctx context.Context, group topology.AutoScalingGroup, minSize int, subnetIDs []string) error {
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: &group.Name, MinSize: aws.Int32(int32(minSize))}
 	if group.Max < minSize {
 		in.MaxSize = in.MinSize
@@ -296,6 +296,6 @@ func (g Groups) Start(ctx context.Context, group topology.AutoScalingGroup, minS
 
 // IsScaledToZero reports whether the group has a desired capacity of zero and no active instances.
 func (g Groups) IsScaledToZero(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	live, err := g.Live(ctx, group)
+	live, err := g.Describe(ctx, group)
 	return err == nil && aws.ToInt32(live.DesiredCapacity) == 0 && len(ActiveInstances(live)) == 0, err
 }

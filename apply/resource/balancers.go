@@ -25,8 +25,8 @@ type Balancers struct {
 // BalancerBusy is the reason to wait while a load balancer refuses to register or deregister an instance.
 var BalancerBusy = BusyWith("the load balancer, or does not know the instance yet")
 
-// With returns a copy that resolves references with ids, for load balancers that are not the cluster's own.
-func (b Balancers) With(ids topology.Bindings) Balancers {
+// WithBindings returns a copy that resolves references with ids, for load balancers that are not the cluster's own.
+func (b Balancers) WithBindings(ids topology.Bindings) Balancers {
 	b.ids = func() topology.Bindings { return ids }
 	return b
 }
@@ -50,7 +50,7 @@ func (b Balancers) Register(ctx context.Context, ref topology.Ref, instance stri
 // Health returns the state of each instance, by instance ID, for each target group or Classic load balancer in refs.
 func (b Balancers) Health(ctx context.Context, refs []topology.Ref) (map[topology.Ref]map[string]controlplane.TargetState, error) {
 	ids := b.ids()
-	results, err := awsapi.Each(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]controlplane.TargetState, error) {
+	results, err := awsapi.MapConcurrently(ctx, refs, func(ctx context.Context, ref topology.Ref) (map[string]controlplane.TargetState, error) {
 		id, ok := ids.ID(ref)
 		switch {
 		case !ok:

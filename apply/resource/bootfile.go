@@ -65,8 +65,8 @@ func (b BootFiles) writeFiles(ctx context.Context, ids topology.Bindings, files 
 
 // splitConfigFiles separates nodeupconfig.yaml, whose hash instances verify, from the other boot files.
 func splitConfigFiles(files []topology.BootFile) (others, configuration []topology.BootFile) {
-	isOther := func(f topology.BootFile) bool { return !f.Configures() }
-	return slices.DeleteFunc(slices.Clone(files), topology.BootFile.Configures), slices.DeleteFunc(slices.Clone(files), isOther)
+	isOther := func(f topology.BootFile) bool { return !f.IsNodeupConfig() }
+	return slices.DeleteFunc(slices.Clone(files), topology.BootFile.IsNodeupConfig), slices.DeleteFunc(slices.Clone(files), isOther)
 }
 
 // readArchive returns the archived boot files of a launch template version, or none if the state store's location is unknown.
@@ -82,7 +82,7 @@ func (b BootFiles) readArchive(ctx context.Context, ids topology.Bindings, group
 	if err != nil {
 		return nil, err
 	}
-	return awsapi.Each(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
+	return awsapi.MapConcurrently(ctx, names, func(ctx context.Context, name string) (topology.BootFile, error) {
 		text, _, err := b.store.getObject(ctx, folder.join(name))
 		return topology.BootFile{Path: name, Content: text}, err
 	})
@@ -104,7 +104,7 @@ func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.
 // files that do not match the hash in the group's user data.
 func (b BootFiles) Keep(ctx context.Context, have topology.Resource, version string) error {
 	group, hasBootFiles := groupWithBootFiles(have)
-	if !hasBootFiles || !group.Boots() {
+	if !hasBootFiles || !group.HasMatchingBootConfig() {
 		return nil
 	}
 	return b.archiveFiles(ctx, b.ids(), group, version)
@@ -158,14 +158,14 @@ func (b BootFiles) Pin(ctx context.Context, group topology.AutoScalingGroup) err
 	return b.writeFiles(ctx, ids, group.BootFiles)
 }
 
-// Correct rewrites a group's boot files if they have drifted although the pinned launch template version stays the same.
-func (b BootFiles) Correct(ctx context.Context, c diff.Change) error {
+// CorrectDrift rewrites a group's boot files if they have drifted although the pinned launch template version stays the same.
+func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 	if err := checkBootFilesKnown(c.Want); err != nil {
 		return err
 	}
 	want, hasBootFiles := groupWithBootFiles(c.Want)
 	have, _ := c.Have.(topology.AutoScalingGroup)
-	if !hasBootFiles || c.MovesPin() || slices.Equal(want.BootFiles, have.BootFiles) {
+	if !hasBootFiles || c.ChangesTemplateVersion() || slices.Equal(want.BootFiles, have.BootFiles) {
 		return nil
 	}
 	live, err := b.groups.Group(ctx, want.Name)
@@ -191,11 +191,11 @@ func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup)
 	return len(files) > 0, b.writeFiles(ctx, b.ids(), files)
 }
 
-// StepBack rolls a group back to an earlier launch template version, and restores the boot files of that version.
+// RollBack rolls a group back to an earlier launch template version, and restores the boot files of that version.
 //
 // All files except nodeupconfig.yaml, such as those of etcd, are written before the pin changes. No hash covers them, so after a
 // crash the next reconcile could not tell that they still have to be written.
-func (b BootFiles) StepBack(ctx context.Context, group, version string) error {
+func (b BootFiles) RollBack(ctx context.Context, group, version string) error {
 	files, err := b.Read(ctx, group, version)
 	others, configuration := splitConfigFiles(files)
 	if err == nil {
@@ -204,7 +204,7 @@ func (b BootFiles) StepBack(ctx context.Context, group, version string) error {
 	if err != nil {
 		return err
 	}
-	live, err := b.groups.Live(ctx, topology.AutoScalingGroup{Name: group})
+	live, err := b.groups.Describe(ctx, topology.AutoScalingGroup{Name: group})
 	if err == nil {
 		_, err = b.groups.api.UpdateAutoScalingGroup(ctx, pinVersionInput(live, version))
 	}

@@ -65,7 +65,7 @@ func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource
 		t.Fatal(err)
 	}
 	stores := kopsstore.NewBuckets(resource.TestRegion, func(context.Context, string) (awsapi.Clients, error) { return clients, nil })
-	if state, err = actual.Store(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
+	if state, err = actual.ObserveStore(t.Context(), stores, resource.StateFolder, wanted, state); err != nil {
 		t.Fatal(err)
 	}
 	in.Plan = diff.Policy{}.Between(wanted, state.Topology, state.Instances)
@@ -96,11 +96,11 @@ func (w world) arrive(t *testing.T, want ...topology.Resource) {
 // boots asks that the next instance of the group finds the configuration that its user data ask for.
 func (w world) boots(t *testing.T, name string) {
 	t.Helper()
-	live, err := w.client().Groups.Live(t.Context(), topology.AutoScalingGroup{Name: name})
+	live, err := w.client().Groups.Describe(t.Context(), topology.AutoScalingGroup{Name: name})
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec := awsapi.TemplateOf(live)
+	spec := awsapi.LaunchTemplateOf(live)
 	kept := w.Stored(t, ".quorate/"+resource.TestCluster+"/boot/"+name+"/"+aws.ToString(spec.Version)+"/"+configFile)
 	if now := w.Stored(t, resource.TestCluster+"/"+configFile); kept == "" || now != kept {
 		t.Errorf("the group is pinned to version %s of %q, and its instances find %q", aws.ToString(spec.Version), kept, now)
@@ -154,7 +154,7 @@ func TestAGroupStepsBackWithItsFiles(t *testing.T) {
 	subnet, group := w.Surroundings(t)
 	w.arrive(t, kopsNodes(subnet, group, "1.34.8")...)
 	w.arrive(t, kopsNodes(subnet, group, "1.35.5")...)
-	if err := w.client().BootFiles.StepBack(t.Context(), "nodes."+resource.TestCluster, "1"); err != nil {
+	if err := w.client().BootFiles.RollBack(t.Context(), "nodes."+resource.TestCluster, "1"); err != nil {
 		t.Fatal(err)
 	}
 	w.boots(t, "nodes."+resource.TestCluster)
@@ -210,7 +210,7 @@ func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T)
 		w.reconcile(t, apply.Input{Target: apply.Target{Steps: append(steps, failing)}}, next...)
 
 		live, err := w.client().Groups.Group(t.Context(), "nodes."+resource.TestCluster)
-		if from := repair.Read(live.Marks).From; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
+		if from := repair.ParseMarks(live.Marks).From; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
 			t.Errorf("with the %s key pair it is pinned to version %s, and marked %q (%v)", keypair, live.Pinned, from, err)
 		}
 		w.boots(t, "nodes."+resource.TestCluster)

@@ -73,7 +73,7 @@ func classicListeners(list []topology.ClassicListener) []classictypes.Listener {
 	for _, listener := range list {
 		listeners = append(listeners, classictypes.Listener{
 			LoadBalancerPort: int32(listener.Port), Protocol: &listener.Protocol, InstancePort: aws.Int32(int32(listener.InstancePort)),
-			InstanceProtocol: &listener.InstanceProtocol, SSLCertificateId: awsapi.Present(listener.Certificate),
+			InstanceProtocol: &listener.InstanceProtocol, SSLCertificateId: awsapi.StringOrNil(listener.Certificate),
 		})
 	}
 	return listeners
@@ -100,7 +100,7 @@ func (l classicELBs) setAttributes(ctx context.Context, t task[topology.ClassicE
 	attributes := &classictypes.LoadBalancerAttributes{
 		CrossZoneLoadBalancing: &classictypes.CrossZoneLoadBalancing{Enabled: want.CrossZone},
 		ConnectionSettings:     &classictypes.ConnectionSettings{IdleTimeout: aws.Int32(int32(want.IdleTimeout))},
-		ConnectionDraining:     &classictypes.ConnectionDraining{Enabled: want.DrainingTimeout > 0, Timeout: awsapi.Positive(want.DrainingTimeout)},
+		ConnectionDraining:     &classictypes.ConnectionDraining{Enabled: want.DrainingTimeout > 0, Timeout: awsapi.Int32OrNil(want.DrainingTimeout)},
 		AccessLog:              &classictypes.AccessLog{Enabled: want.AccessLog.Bucket != ""},
 	}
 	if log := want.AccessLog; log.Bucket != "" {

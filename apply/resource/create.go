@@ -25,11 +25,11 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	}
 	ref := want.Ref()
 	kind := c.handlers[ref.Kind]
-	if !creation.Logged(ref.Kind) {
+	if !creation.IsLogged(ref.Kind) {
 		return c.recordIDs(kind.create(ctx, want, c.IDs()))
 	}
 	previous, logged := c.created[ref]
-	couldDuplicate := logged && creation.Repeatable(ref.Kind)
+	couldDuplicate := logged && creation.CanDuplicate(ref.Kind)
 	// Requesting a launch template again is pointless: its client token would only return the same ID.
 	templateCreated := previous.ID != "" && ref.Kind == topology.KindLaunchTemplate
 	if couldDuplicate || templateCreated {
@@ -44,12 +44,12 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 	case previous.ID != "": // keep the previous entry, so that a retry does not extend the wait
 	case id != "":
 		c.creations.set(ref, entry.Renew(id, c.now()))
-	case awsapi.LostAnswer(err):
+	case awsapi.IsLostResponse(err):
 		c.creations.set(ref, entry)
 	default:
 		c.creations.set(ref, previous)
 	}
-	if logged && awsapi.AlreadyExists(err) {
+	if logged && awsapi.IsAlreadyExists(err) {
 		err = &condition.WaitError{Reason: NotShownUntil(ref, previous), Idle: true}
 	}
 	return c.recordIDs(newIDs, err)
@@ -57,7 +57,7 @@ func (c *Client) Create(ctx context.Context, want topology.Resource) error {
 
 // NotShownUntil returns the reason to wait for a logged creation that AWS does not show yet. It lasts until the entry expires.
 func NotShownUntil(ref topology.Ref, e creation.Entry) condition.Condition {
-	return NotShown(cmp.Or(e.ID, ref.String())).Lasting(e.Started, e.Expires)
+	return NotShown(cmp.Or(e.ID, ref.String())).WithPeriod(e.Started, e.Expires)
 }
 
 // creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].
@@ -93,7 +93,7 @@ func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, e creati
 		tracker.preLogged = map[topology.Ref]bool{}
 		for _, change := range c.plan.Changes {
 			previous := c.created[change.Ref]
-			hasUniqueName := creation.Logged(change.Ref.Kind) && !creation.Repeatable(change.Ref.Kind)
+			hasUniqueName := creation.IsLogged(change.Ref.Kind) && !creation.CanDuplicate(change.Ref.Kind)
 			if change.Effect == diff.Create && previous.ID == "" && hasUniqueName {
 				tracker.unsaved[change.Ref] = previous.Renew("", c.now())
 				tracker.preLogged[change.Ref] = true
@@ -101,12 +101,12 @@ func (c *Client) logBeforeCreate(ctx context.Context, ref topology.Ref, e creati
 		}
 	}
 	tracker.mu.Unlock()
-	if creation.Repeatable(ref.Kind) {
+	if creation.CanDuplicate(ref.Kind) {
 		tracker.set(ref, e)
 	} else if !isFirstCreation {
 		return nil
 	}
-	if err := c.saveCreations(ctx); err != nil && creation.Repeatable(ref.Kind) {
+	if err := c.saveCreations(ctx); err != nil && creation.CanDuplicate(ref.Kind) {
 		tracker.set(ref, creation.Entry{})
 		return fmt.Errorf("not created, because that could not be recorded in the state store first: %w", err)
 	}
@@ -125,7 +125,7 @@ func (c *Client) saveCreations(ctx context.Context) error {
 		return nil
 	}
 	// Use a separate collector, so that these requests are not attributed to the step that happens to send them.
-	if err := c.saveCreated(awsapi.Collect(ctx, new(awsapi.Requests)), changes); err != nil {
+	if err := c.saveCreated(awsapi.WithRequests(ctx, new(awsapi.Requests)), changes); err != nil {
 		return err
 	}
 	tracker.mu.Lock()

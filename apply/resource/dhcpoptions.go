@@ -20,7 +20,7 @@ func (e env) dhcpOptions() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.Texts(out.DhcpOptions, func(d ec2types.DhcpOptions) *string { return d.DhcpOptionsId }), nil
+			return awsapi.MapToStrings(out.DhcpOptions, func(d ec2types.DhcpOptions) *string { return d.DhcpOptionsId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.DHCPOptions]) (string, error) {
 			return callForID(ctx, api.CreateDhcpOptions, &ec2.CreateDhcpOptionsInput{
@@ -28,7 +28,7 @@ func (e env) dhcpOptions() kindHandler {
 					{Key: aws.String("domain-name"), Values: []string{t.want.DomainName}},
 					{Key: aws.String("domain-name-servers"), Values: t.want.DomainNameServers},
 				},
-				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeDhcpOptions, t.want.Tags),
 			}, func(out *ec2.CreateDhcpOptionsOutput) *string { return out.DhcpOptions.DhcpOptionsId })
 		},
 		updateTags: e.tagEC2,

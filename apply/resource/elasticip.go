@@ -19,11 +19,11 @@ func (e env) elasticIPs() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.Texts(out.Addresses, func(a ec2types.Address) *string { return a.AllocationId }), nil
+			return awsapi.MapToStrings(out.Addresses, func(a ec2types.Address) *string { return a.AllocationId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.ElasticIP]) (string, error) {
 			return callForID(ctx, api.AllocateAddress, &ec2.AllocateAddressInput{
-				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeElasticIp, t.want.Tags),
+				Domain: ec2types.DomainTypeVpc, TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeElasticIp, t.want.Tags),
 			}, func(out *ec2.AllocateAddressOutput) *string { return out.AllocationId })
 		},
 		updateTags: e.tagEC2,

@@ -51,7 +51,7 @@ var ruleBusy = BusyWith("the rule")
 // checkNameAvailable returns an error if a rule with the desired name exists without the cluster's ownership tag.
 func (r eventRules) checkNameAvailable(ctx context.Context, want topology.EventRule) error {
 	rule, err := r.clients.EventBridge.DescribeRule(ctx, &eventbridge.DescribeRuleInput{Name: &want.Name})
-	if awsapi.NotFound(err) {
+	if awsapi.IsNotFound(err) {
 		return nil
 	}
 	if err != nil {
@@ -99,7 +99,7 @@ func (r eventRules) remove(ctx context.Context, t task[topology.EventRule]) erro
 	if err != nil {
 		return err
 	}
-	if targets := awsapi.Texts(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
+	if targets := awsapi.MapToStrings(out.Targets, func(target ebtypes.Target) *string { return target.Id }); len(targets) > 0 {
 		removal, err := r.clients.EventBridge.RemoveTargets(ctx, &eventbridge.RemoveTargetsInput{Rule: &t.have.Name, Ids: targets})
 		if err == nil && len(removal.FailedEntries) > 0 {
 			err = targetRefusedError(removal.FailedEntries[0].ErrorCode, removal.FailedEntries[0].ErrorMessage)

@@ -81,10 +81,10 @@ type task[T topology.Resource] struct {
 // update starts.
 func (t task[T]) idOf(ref topology.Ref) *string {
 	id, _ := t.ids.ID(ref)
-	return awsapi.Present(id)
+	return awsapi.StringOrNil(id)
 }
 
-func (t task[T]) idsOf(refs []topology.Ref) []string { return awsapi.Texts(refs, t.idOf) }
+func (t task[T]) idsOf(refs []topology.Ref) []string { return awsapi.MapToStrings(refs, t.idOf) }
 
 // sdkCall returns a handler function that makes one SDK call and discards the response. fill populates the request.
 func sdkCall[T topology.Resource, In, Out, Option any](call func(context.Context, *In, ...func(*Option)) (*Out, error), fill func(task[T], *In)) func(context.Context, task[T]) error {
@@ -118,7 +118,7 @@ func (h handler[T]) runCreate(ctx context.Context, want topology.Resource, known
 	if t.want, err = asKind[T](want); err != nil {
 		return nil, err
 	}
-	if err := requireIDs(known, topology.Needs(want)); err != nil {
+	if err := requireIDs(known, topology.Dependencies(want)); err != nil {
 		return nil, err
 	}
 	t.id, err = h.findOrCreate(ctx, t)
@@ -147,12 +147,12 @@ func (h handler[T]) findOrCreate(ctx context.Context, t task[T]) (string, error)
 		}
 	}
 	id, err := h.create(ctx, t)
-	if err != nil && h.adopt != nil && awsapi.AlreadyExists(err) {
+	if err != nil && h.adopt != nil && awsapi.IsAlreadyExists(err) {
 		return h.adopt(ctx, t, err)
 	}
 	wait, isWait := errors.AsType[*condition.WaitError](err)
 	notCreated := err != nil && (!isWait || wait.Refused)
-	if notCreated && !creation.Repeatable(t.want.Ref().Kind) {
+	if notCreated && !creation.CanDuplicate(t.want.Ref().Kind) {
 		return "", err // the ID may be just the desired name, which does not prove that the resource exists
 	}
 	return id, err
@@ -168,7 +168,7 @@ func (h handler[T]) runUpdate(ctx context.Context, change diff.Change, known top
 	if t.want, err = asKind[T](change.Want); err != nil {
 		return nil, err
 	}
-	if err := requireIDs(known, append(topology.Needs(change.Want), change.Want.Ref())); err != nil {
+	if err := requireIDs(known, append(topology.Dependencies(change.Want), change.Want.Ref())); err != nil {
 		return nil, err
 	}
 	t.id = aws.ToString(t.idOf(change.Want.Ref()))

@@ -21,7 +21,7 @@ func (e env) iamRoles() kindHandler {
 		create: func(ctx context.Context, t task[topology.IAMRole]) (string, error) {
 			_, err := r.clients.IAM.CreateRole(ctx, &iam.CreateRoleInput{
 				RoleName: &t.want.Name, AssumeRolePolicyDocument: trustPolicy(t),
-				PermissionsBoundary: awsapi.Present(t.want.PermissionsBoundary), Tags: iamTags(t.want.Tags),
+				PermissionsBoundary: awsapi.StringOrNil(t.want.PermissionsBoundary), Tags: iamTags(t.want.Tags),
 			})
 			return t.want.Name, awaitPrincipal(t.want, err)
 		},
@@ -64,7 +64,7 @@ func (r iamRoles) setTrustPolicy(ctx context.Context, t task[topology.IAMRole]) 
 // awaitPrincipal turns an "invalid principal" error into a wait error if the role trusts the cluster's OIDC provider, which may
 // not have propagated yet. For any other role, the error means that the policy is wrong.
 func awaitPrincipal(role topology.IAMRole, err error) error {
-	if !role.Provider.IsZero() && awsapi.UnknownPrincipal(err) {
+	if !role.Provider.IsZero() && awsapi.IsUnknownPrincipal(err) {
 		return &condition.WaitError{Reason: NotShown("the new OIDC provider"), Refused: true}
 	}
 	return err
@@ -98,7 +98,7 @@ func (r iamRoles) setInlinePolicies(ctx context.Context, t task[topology.IAMRole
 }
 
 func policyNames(r topology.IAMRole) []string {
-	return awsapi.Texts(r.InlinePolicies, func(p topology.InlinePolicy) *string { return &p.Name })
+	return awsapi.MapToStrings(r.InlinePolicies, func(p topology.InlinePolicy) *string { return &p.Name })
 }
 
 // difference returns the elements of list that are not in exclude.
@@ -109,7 +109,7 @@ func difference[T comparable](list, exclude []T) []T {
 func (r iamRoles) deleteInlinePolicies(ctx context.Context, role string, names []string) error {
 	for _, name := range names {
 		_, err := r.clients.IAM.DeleteRolePolicy(ctx, &iam.DeleteRolePolicyInput{RoleName: &role, PolicyName: &name})
-		if err != nil && !awsapi.NotFound(err) {
+		if err != nil && !awsapi.IsNotFound(err) {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (r iamRoles) setManagedPolicies(ctx context.Context, t task[topology.IAMRol
 func (r iamRoles) detachPolicies(ctx context.Context, role string, policies []string) error {
 	for _, arn := range policies {
 		_, err := r.clients.IAM.DetachRolePolicy(ctx, &iam.DetachRolePolicyInput{RoleName: &role, PolicyArn: &arn})
-		if err != nil && !awsapi.NotFound(err) {
+		if err != nil && !awsapi.IsNotFound(err) {
 			return err
 		}
 	}
@@ -143,8 +143,8 @@ func (r iamRoles) updateTags(ctx context.Context, role string, tags tagChange) e
 // remove strips the role of all its current policies, including any that Quorate did not add, and then deletes it. AWS refuses
 // to delete a role that has policies.
 func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
-	attached, err := awsapi.All(ctx, iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
-		return awsapi.Texts(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
+	attached, err := awsapi.CollectPages(ctx, iam.NewListAttachedRolePoliciesPaginator(r.clients.IAM, &iam.ListAttachedRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListAttachedRolePoliciesOutput) []string {
+		return awsapi.MapToStrings(p.AttachedPolicies, func(a iamtypes.AttachedPolicy) *string { return a.PolicyArn })
 	})
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (r iamRoles) remove(ctx context.Context, t task[topology.IAMRole]) error {
 	if err := r.detachPolicies(ctx, t.id, attached); err != nil {
 		return err
 	}
-	inline, err := awsapi.All(ctx, iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
+	inline, err := awsapi.CollectPages(ctx, iam.NewListRolePoliciesPaginator(r.clients.IAM, &iam.ListRolePoliciesInput{RoleName: &t.id}), func(p *iam.ListRolePoliciesOutput) []string { return p.PolicyNames })
 	if err != nil {
 		return err
 	}

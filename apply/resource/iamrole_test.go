@@ -102,7 +102,7 @@ func (w *world) policies(t *testing.T, names ...string) {
 func wantNoRole(t *testing.T, w *world) {
 	t.Helper()
 	_, err := w.env.clients.IAM.GetRole(t.Context(), &iam.GetRoleInput{RoleName: aws.String(aRole().Name)})
-	if !awsapi.NotFound(err) {
+	if !awsapi.IsNotFound(err) {
 		t.Errorf("the role is still there: %v", err)
 	}
 }

@@ -21,5 +21,5 @@ func (c *Client) CheckImage(ctx context.Context, group topology.AutoScalingGroup
 	if images, err := awsapi.Images(ctx, api, &ec2.DescribeImagesInput{ImageIds: []string{ami}}); err != nil || len(images) > 0 {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).On(group.Ref())
+	return condition.Of(condition.ImageDeregistered, "ami", ami, "groups", group.Tags[topology.TagGroup]).WithSubject(group.Ref())
 }

@@ -33,9 +33,9 @@ type instanceAPI interface {
 	DetachVolume(context.Context, *ec2.DetachVolumeInput, ...func(*ec2.Options)) (*ec2.DetachVolumeOutput, error)
 }
 
-// StateOf returns the EC2 state of an instance, or [repair.NotShown] if EC2 does not list it. ended is when the instance was
+// DescribeState returns the EC2 state of an instance, or [repair.StateNotListed] if EC2 does not list it. ended is when the instance was
 // told to stop or terminate, or zero if EC2 does not say.
-func (m Instances) StateOf(ctx context.Context, instance string) (state string, ended time.Time, err error) {
+func (m Instances) DescribeState(ctx context.Context, instance string) (state string, ended time.Time, err error) {
 	out, err := m.ec2.DescribeInstances(ctx, &ec2.DescribeInstancesInput{Filters: []ec2types.Filter{awsapi.Filter("instance-id", instance)}})
 	if err != nil {
 		return "", time.Time{}, err
@@ -47,7 +47,7 @@ func (m Instances) StateOf(ctx context.Context, instance string) (state string, 
 			}
 		}
 	}
-	return repair.NotShown, time.Time{}, nil
+	return repair.StateNotListed, time.Time{}, nil
 }
 
 // parseTransitionTime extracts the time from a state transition reason such as "User initiated (2026-11-21 03:20:00 GMT)". It
@@ -103,13 +103,13 @@ func (g Groups) LastLaunch(ctx context.Context, group string) (repair.Launch, er
 // Detach detaches a volume from a dead instance. It checks the instance's state again first, because a running instance may
 // still write to the volume. The request names the instance, so it fails if the volume has moved to another one.
 func (m Instances) Detach(ctx context.Context, advice repair.Advice, now time.Time) error {
-	state, _, err := m.StateOf(ctx, advice.Instance)
+	state, _, err := m.DescribeState(ctx, advice.Instance)
 	if err != nil {
 		return err
 	}
 	volume := repair.Volume{HolderState: state, Attached: advice.Attached}
 	force := advice.Verb == repair.ForceDetach
-	if !volume.MayLose(force, now) {
+	if !volume.CanDetach(force, now) {
 		return &condition.WaitError{Reason: condition.Of(condition.VolumeKept, "state", state), Idle: true}
 	}
 	_, err = m.ec2.DetachVolume(ctx, &ec2.DetachVolumeInput{
@@ -140,7 +140,7 @@ func (m Instances) ImageOf(ctx context.Context, template topology.Ref, version s
 
 // Group returns the current state of the named group. It returns a wait error if AWS does not show the group.
 func (g Groups) Group(ctx context.Context, name string) (controlplane.Group, error) {
-	live, err := g.Live(ctx, topology.AutoScalingGroup{Name: name})
+	live, err := g.Describe(ctx, topology.AutoScalingGroup{Name: name})
 	return GroupOf(live), err
 }
 

@@ -83,7 +83,7 @@ func (p instanceProfiles) setRole(ctx context.Context, want topology.InstancePro
 func (p instanceProfiles) removeRoles(ctx context.Context, profile topology.InstanceProfile, roles []iamtypes.Role) error {
 	for _, role := range roles {
 		_, err := p.clients.IAM.RemoveRoleFromInstanceProfile(ctx, &iam.RemoveRoleFromInstanceProfileInput{InstanceProfileName: &profile.Name, RoleName: role.RoleName})
-		if err != nil && !awsapi.NotFound(err) {
+		if err != nil && !awsapi.IsNotFound(err) {
 			return err
 		}
 	}

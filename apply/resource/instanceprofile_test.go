@@ -31,7 +31,7 @@ func TestInstanceProfileIsMadeChangedAndRemoved(t *testing.T) {
 
 		w.remove(t, want)
 		_, err := w.env.clients.IAM.GetInstanceProfile(t.Context(), &iam.GetInstanceProfileInput{InstanceProfileName: aws.String(want.Name)})
-		if !awsapi.NotFound(err) {
+		if !awsapi.IsNotFound(err) {
 			t.Errorf("the profile is still there: %v", err)
 		}
 	})

@@ -19,11 +19,11 @@ func (e env) internetGateways() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.Texts(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
+			return awsapi.MapToStrings(out.InternetGateways, func(found ec2types.InternetGateway) *string { return found.InternetGatewayId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.InternetGateway]) (string, error) {
 			return callForID(ctx, g.api.CreateInternetGateway, &ec2.CreateInternetGatewayInput{
-				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeInternetGateway, t.want.Tags),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeInternetGateway, t.want.Tags),
 			}, func(out *ec2.CreateInternetGatewayOutput) *string { return out.InternetGateway.InternetGatewayId })
 		},
 		updateTags: e.tagEC2,
@@ -39,7 +39,7 @@ type internetGateways struct{ api *ec2.Client }
 // VPC, the next plan shows that.
 func (g internetGateways) attach(ctx context.Context, t task[topology.InternetGateway]) error {
 	_, err := g.api.AttachInternetGateway(ctx, &ec2.AttachInternetGatewayInput{InternetGatewayId: &t.id, VpcId: t.idOf(t.want.VPC)})
-	if err != nil && awsapi.AlreadyExists(err) {
+	if err != nil && awsapi.IsAlreadyExists(err) {
 		return nil
 	}
 	return err

@@ -43,7 +43,7 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 	}
 	in := &ec2.CreateLaunchTemplateInput{
 		LaunchTemplateName: &t.want.Name, LaunchTemplateData: data, VersionDescription: versionDescription(t.want),
-		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeLaunchTemplate, t.want.Tags),
 	}
 	return l.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token

@@ -20,7 +20,7 @@ func (e env) listeners() kindHandler {
 		create: func(ctx context.Context, t task[topology.Listener]) (string, error) {
 			arn, err := callForID(ctx, l.api.CreateListener, &elb.CreateListenerInput{
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
-				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.Present(t.want.SSLPolicy),
+				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.StringOrNil(t.want.SSLPolicy),
 			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
 			return arn, WaitIfBusy(err, NotShown("the new load balancer or target group"))
 		},
@@ -36,7 +36,7 @@ type listeners struct{ api *elb.Client }
 // adopt returns the ARN of the existing listener on the desired port. If its settings differ, the next plan shows that.
 func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error) (string, error) {
 	pages := elb.NewDescribeListenersPaginator(l.api, &elb.DescribeListenersInput{LoadBalancerArn: t.idOf(t.want.LoadBalancer)})
-	all, err := awsapi.All(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
+	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +72,7 @@ func (l listeners) modify(ctx context.Context, t task[topology.Listener]) error 
 		in.Certificates = certificatesOf(t.want)
 	}
 	if t.change.Has("sslPolicy") {
-		in.SslPolicy = awsapi.Present(t.want.SSLPolicy)
+		in.SslPolicy = awsapi.StringOrNil(t.want.SSLPolicy)
 	}
 	_, err := l.api.ModifyListener(ctx, in)
 	return err

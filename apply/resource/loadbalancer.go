@@ -67,7 +67,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 func subnetMappings(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {
 	var mappings []elbtypes.SubnetMapping
 	for _, m := range t.want.Subnets {
-		mappings = append(mappings, elbtypes.SubnetMapping{SubnetId: t.idOf(m.Subnet), AllocationId: t.idOf(m.Allocation), PrivateIPv4Address: awsapi.Present(m.PrivateIPv4)})
+		mappings = append(mappings, elbtypes.SubnetMapping{SubnetId: t.idOf(m.Subnet), AllocationId: t.idOf(m.Allocation), PrivateIPv4Address: awsapi.StringOrNil(m.PrivateIPv4)})
 	}
 	return mappings
 }

@@ -25,7 +25,7 @@ func templateOrMixedPolicy(want topology.AutoScalingGroup, template *asgtypes.La
 		InstancesDistribution: &asgtypes.InstancesDistribution{
 			OnDemandAllocationStrategy: aws.String(m.OnDemandStrategy), OnDemandBaseCapacity: aws.Int32(int32(m.OnDemandBase)),
 			OnDemandPercentageAboveBaseCapacity: aws.Int32(int32(m.OnDemandPercent)), SpotAllocationStrategy: aws.String(m.SpotStrategy),
-			SpotInstancePools: awsapi.Positive(m.SpotPools), SpotMaxPrice: aws.String(m.SpotMaxPrice),
+			SpotInstancePools: awsapi.Int32OrNil(m.SpotPools), SpotMaxPrice: aws.String(m.SpotMaxPrice),
 		},
 	}
 	for _, o := range m.Overrides {
@@ -40,8 +40,8 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 	}
 	r := o.Requirements
 	return asgtypes.LaunchTemplateOverrides{InstanceRequirements: &asgtypes.InstanceRequirements{
-		VCpuCount:             &asgtypes.VCpuCountRequest{Min: aws.Int32(int32(r.VCPUs.Min)), Max: awsapi.Positive(r.VCPUs.Max)},
-		MemoryMiB:             &asgtypes.MemoryMiBRequest{Min: aws.Int32(int32(r.MemoryMiB.Min)), Max: awsapi.Positive(r.MemoryMiB.Max)},
+		VCpuCount:             &asgtypes.VCpuCountRequest{Min: aws.Int32(int32(r.VCPUs.Min)), Max: awsapi.Int32OrNil(r.VCPUs.Max)},
+		MemoryMiB:             &asgtypes.MemoryMiBRequest{Min: aws.Int32(int32(r.MemoryMiB.Min)), Max: awsapi.Int32OrNil(r.MemoryMiB.Max)},
 		ExcludedInstanceTypes: r.Excluded, BurstablePerformance: asgtypes.BurstablePerformance(r.Burstable),
 	}}
 }
@@ -49,8 +49,8 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 // currentTemplateSpec returns the launch template version that the group uses now. A change of the mixed instances policy must
 // keep that version, because changing it needs the quorum gate.
 func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
-	live, err := g.Live(ctx, group)
-	spec := awsapi.TemplateOf(live)
+	live, err := g.Describe(ctx, group)
+	spec := awsapi.LaunchTemplateOf(live)
 	if spec == nil {
 		return nil, cmp.Or(err, fmt.Errorf("group %s launches from no template", group.Name))
 	}

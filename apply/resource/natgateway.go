@@ -24,7 +24,7 @@ func (e env) natGateways() kindHandler {
 			}
 			in := &ec2.CreateNatGatewayInput{
 				SubnetId: t.idOf(t.want.Subnet), AllocationId: t.idOf(t.want.ElasticIP), ConnectivityType: ec2types.ConnectivityTypePublic,
-				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeNatgateway, t.want.Tags),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeNatgateway, t.want.Tags),
 			}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token

@@ -90,7 +90,7 @@ func TestAnInstanceThatNoGroupBroughtLeavesAClassicELBToo(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Advance(5 * time.Minute)
-	if err := w.remover(diff.Plan{}).EmptyLoadBalancer(t.Context(), elb.Ref()); err != nil {
+	if err := w.remover(diff.Plan{}).DeregisterAllInstances(t.Context(), elb.Ref()); err != nil {
 		t.Fatal(err)
 	}
 	if !condition.IsWait(w.client().Delete(t.Context(), elb)) {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Live describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
-func (g Groups) Live(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
+// Describe describes the group as AWS has it now. It returns a wait error if AWS does not show the group.
+func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (asgtypes.AutoScalingGroup, error) {
 	found, err := g.Find(ctx, group.Name)
 	if err != nil {
 		return asgtypes.AutoScalingGroup{}, err
@@ -49,7 +49,7 @@ func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolv
 		return err
 	}
 	for _, group := range groups {
-		spec := awsapi.TemplateOf(group)
+		spec := awsapi.LaunchTemplateOf(group)
 		usesTemplate := spec != nil && aws.ToString(spec.LaunchTemplateId) == templateID
 		isDeleting := aws.ToString(group.Status) != ""
 		if !usesTemplate || isDeleting {
@@ -75,7 +75,7 @@ func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolv
 // pinVersionInput returns the request that pins a group to the given version of its current launch template. It preserves the
 // group's mixed instances policy.
 func pinVersionInput(group asgtypes.AutoScalingGroup, version string) *autoscaling.UpdateAutoScalingGroupInput {
-	spec := awsapi.TemplateOf(group)
+	spec := awsapi.LaunchTemplateOf(group)
 	policy := group.MixedInstancesPolicy
 	in := &autoscaling.UpdateAutoScalingGroupInput{AutoScalingGroupName: group.AutoScalingGroupName}
 	pinned := &asgtypes.LaunchTemplateSpecification{Version: aws.String(version)}

@@ -68,7 +68,7 @@ func (q queues) ensureQueue(ctx context.Context, t task[topology.Queue]) (string
 // findOwnedURL returns the URL of the queue, or "" if it does not exist. It fails if the cluster does not own the queue.
 func (q queues) findOwnedURL(ctx context.Context, want topology.Queue) (url string, err error) {
 	url, err = q.getURL(ctx, want.Name)
-	if awsapi.NotFound(err) {
+	if awsapi.IsNotFound(err) {
 		return "", nil
 	}
 	if err != nil {
@@ -90,7 +90,7 @@ func (q queues) createQueue(ctx context.Context, want topology.Queue) (url strin
 		Attributes: map[string]string{retentionAttribute: strconv.Itoa(want.Retention)}, Tags: want.Tags,
 	})
 	switch {
-	case err != nil && awsapi.AlreadyExists(err):
+	case err != nil && awsapi.IsAlreadyExists(err):
 		return "", condition.Wait(NotShown("the queue"))
 	case err != nil:
 		return "", WaitIfBusy(err, BusyWith("the deletion of a queue of the same name"))
@@ -110,7 +110,7 @@ func (q queues) getURL(ctx context.Context, name string) (string, error) {
 
 func (q queues) setAttributes(ctx context.Context, want topology.Queue, url, arn string) error {
 	_, err := q.clients.SQS.SetQueueAttributes(ctx, &sqs.SetQueueAttributesInput{QueueUrl: &url, Attributes: map[string]string{
-		retentionAttribute: strconv.Itoa(want.Retention), policyAttribute: want.PolicyIn(topology.AccountOf(arn)),
+		retentionAttribute: strconv.Itoa(want.Retention), policyAttribute: want.PolicyForAccount(topology.AccountOf(arn)),
 	}})
 	return err
 }

@@ -29,7 +29,7 @@ type Reader struct {
 // Facts concurrently reads the given groups and volumes, the control-plane instances, and the target health of the given load
 // balancers.
 func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers []topology.Ref) (facts controlplane.Facts, err error) {
-	err = awsapi.Together(
+	err = awsapi.RunConcurrently(
 		func() error {
 			found, err := r.Find(ctx, groups...)
 			facts.Groups = map[string]controlplane.Group{}
@@ -47,7 +47,7 @@ func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers [
 
 // GroupOf converts an Auto Scaling group from the SDK's type to a [controlplane.Group].
 func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
-	spec := awsapi.TemplateOf(g)
+	spec := awsapi.LaunchTemplateOf(g)
 	group := controlplane.Group{
 		Marks: topology.Tags{}, Templated: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
 		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
@@ -56,7 +56,7 @@ func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 		group.Pinned = aws.ToString(spec.Version)
 	}
 	for _, t := range g.Tags {
-		if topology.IsMark(aws.ToString(t.Key)) {
+		if topology.IsMarkTag(aws.ToString(t.Key)) {
 			group.Marks[aws.ToString(t.Key)] = aws.ToString(t.Value)
 		}
 	}
@@ -88,16 +88,16 @@ const tagTemplateVersion = "aws:ec2launchtemplate:version"
 func instanceOf(i ec2types.Instance) controlplane.Instance {
 	instance := controlplane.Instance{
 		Instance: repair.Instance{
-			ID: aws.ToString(i.InstanceId), Version: awsapi.TagOf(i.Tags, tagTemplateVersion), Image: aws.ToString(i.ImageId), Launched: aws.ToTime(i.LaunchTime),
+			ID: aws.ToString(i.InstanceId), Version: awsapi.TagValue(i.Tags, tagTemplateVersion), Image: aws.ToString(i.ImageId), Launched: aws.ToTime(i.LaunchTime),
 		},
-		Timed: awsapi.TagOf(i.Tags, topology.TagReadyAfter) != "",
+		Timed: awsapi.TagValue(i.Tags, topology.TagReadyAfter) != "",
 	}
 	if i.Placement != nil {
 		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)
 	}
-	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagOf(i.Tags, topology.TagLeaving))
-	instance.Transfers = controlplane.ParseTransferAttempts(awsapi.TagOf(i.Tags, topology.TagLeadershipTransfer))
-	instance.EtcdVersions = awsapi.TagOf(i.Tags, topology.TagEtcdVersions)
+	instance.Leaving, _ = time.Parse(time.RFC3339, awsapi.TagValue(i.Tags, topology.TagLeaving))
+	instance.Transfers = controlplane.ParseTransferAttempts(awsapi.TagValue(i.Tags, topology.TagLeadershipTransfer))
+	instance.EtcdVersions = awsapi.TagValue(i.Tags, topology.TagEtcdVersions)
 	instance.Address, _ = netip.ParseAddr(aws.ToString(i.PrivateIpAddress))
 	return instance
 }

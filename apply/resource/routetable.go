@@ -25,10 +25,10 @@ func (e env) routeTables() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.Texts(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
+			return awsapi.MapToStrings(out.RouteTables, func(found ec2types.RouteTable) *string { return found.RouteTableId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.RouteTable]) (string, error) {
-			in := &ec2.CreateRouteTableInput{VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeRouteTable, t.want.Tags)}
+			in := &ec2.CreateRouteTableInput{VpcId: t.idOf(t.want.VPC), TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeRouteTable, t.want.Tags)}
 			return e.clientTokens().createWithToken(ctx, t.want.Ref(), in, func(token string) (string, error) {
 				in.ClientToken = &token
 				return callForID(ctx, r.api.CreateRouteTable, in, func(out *ec2.CreateRouteTableOutput) *string { return out.RouteTable.RouteTableId })
@@ -60,7 +60,7 @@ func (r routeTables) setRoutes(ctx context.Context, t task[topology.RouteTable])
 			return err
 		}
 		_, err = r.api.CreateRoute(ctx, in)
-		if err != nil && awsapi.AlreadyExists(err) {
+		if err != nil && awsapi.IsAlreadyExists(err) {
 			_, err = r.api.ReplaceRoute(ctx, replaceRouteInput(in))
 		}
 		if err != nil {
@@ -102,7 +102,7 @@ func replaceRouteInput(in *ec2.CreateRouteInput) *ec2.ReplaceRouteInput {
 func (r routeTables) associateSubnets(ctx context.Context, t task[topology.RouteTable]) error {
 	for _, subnet := range t.idsOf(difference(t.want.Subnets, t.have.Subnets)) {
 		_, err := r.api.AssociateRouteTable(ctx, &ec2.AssociateRouteTableInput{RouteTableId: &t.id, SubnetId: &subnet})
-		if err != nil && awsapi.AlreadyExists(err) {
+		if err != nil && awsapi.IsAlreadyExists(err) {
 			err = r.replaceAssociation(ctx, t.id, subnet)
 		}
 		if err != nil {
@@ -148,7 +148,7 @@ func (r routeTables) remove(ctx context.Context, t task[topology.RouteTable]) er
 	for _, table := range out.RouteTables {
 		for _, a := range table.Associations {
 			_, err := r.api.DisassociateRouteTable(ctx, &ec2.DisassociateRouteTableInput{AssociationId: a.RouteTableAssociationId})
-			if err != nil && !awsapi.NotFound(err) {
+			if err != nil && !awsapi.IsNotFound(err) {
 				return err
 			}
 		}

@@ -18,7 +18,7 @@ func (e env) scheduledActions() kindHandler {
 	put := func(ctx context.Context, t task[topology.ScheduledAction]) error {
 		in := &autoscaling.PutScheduledUpdateGroupActionInput{
 			AutoScalingGroupName: t.idOf(t.want.Group), ScheduledActionName: &t.want.Name, Recurrence: &t.want.Recurrence,
-			TimeZone: awsapi.Present(t.want.TimeZone), MinSize: aws.Int32(int32(t.want.Min)), MaxSize: aws.Int32(int32(t.want.Max)),
+			TimeZone: awsapi.StringOrNil(t.want.TimeZone), MinSize: aws.Int32(int32(t.want.Min)), MaxSize: aws.Int32(int32(t.want.Max)),
 		}
 		if t.want.Desired != topology.KeepDesired {
 			in.DesiredCapacity = aws.Int32(int32(t.want.Desired))

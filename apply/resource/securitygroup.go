@@ -19,7 +19,7 @@ func (e env) securityGroups() kindHandler {
 		create: func(ctx context.Context, t task[topology.SecurityGroup]) (string, error) {
 			return callForID(ctx, api.CreateSecurityGroup, &ec2.CreateSecurityGroupInput{
 				GroupName: &t.want.Name, Description: &t.want.Description, VpcId: t.idOf(t.want.VPC),
-				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSecurityGroup, t.want.Tags.With(networkTag(t.want))),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroup, t.want.Tags.With(networkTag(t.want))),
 			}, func(out *ec2.CreateSecurityGroupOutput) *string { return out.GroupId })
 		},
 		// Names are unique within a VPC.

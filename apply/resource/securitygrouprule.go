@@ -28,7 +28,7 @@ type securityGroupRules struct{ env }
 func (r securityGroupRules) create(ctx context.Context, t task[topology.SecurityGroupRule]) (string, error) {
 	group := t.idOf(t.want.Group)
 	permissions := []ec2types.IpPermission{permissionOf(t)}
-	tags := awsapi.Tagged(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
+	tags := awsapi.TagSpecifications(ec2types.ResourceTypeSecurityGroupRule, t.want.Tags)
 	var created []ec2types.SecurityGroupRule
 	if t.want.Direction == topology.Egress {
 		out, err := r.clients.EC2.AuthorizeSecurityGroupEgress(ctx, &ec2.AuthorizeSecurityGroupEgressInput{GroupId: group, IpPermissions: permissions, TagSpecifications: tags})
@@ -53,7 +53,7 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 // egress rules to every new group.
 func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
 	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
-	rules, err := awsapi.All(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
+	rules, err := awsapi.CollectPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {
 		return p.SecurityGroupRules
 	})
 	if err != nil {

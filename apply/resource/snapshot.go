@@ -37,7 +37,7 @@ func (b Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) 
 	}
 	var found controlplane.Backups
 	for _, s := range snapshots {
-		startedAt, err := time.Parse(time.RFC3339, awsapi.TagOf(s.Tags, topology.TagBackup))
+		startedAt, err := time.Parse(time.RFC3339, awsapi.TagValue(s.Tags, topology.TagBackup))
 		if etcd := etcdByVolume[aws.ToString(s.VolumeId)]; etcd != "" && err == nil {
 			found = append(found, controlplane.Backup{
 				ID: aws.ToString(s.SnapshotId), Etcd: etcd, Begun: startedAt, State: controlplane.BackupState(s.State), Progress: aws.ToString(s.Progress), Message: aws.ToString(s.StateMessage),
@@ -56,7 +56,7 @@ func (b Snapshots) BackUp(ctx context.Context, member controlplane.Member, volum
 	_, err := b.api.CreateSnapshot(ctx, &ec2.CreateSnapshotInput{
 		VolumeId:          aws.String(volume.ID),
 		Description:       aws.String(fmt.Sprintf("etcd %s of cluster %s, taken of member %s before an instance was replaced", member.Etcd, b.cluster, member.Name)),
-		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSnapshot, tags),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, tags),
 	})
 	if awsapi.Code(err) == "SnapshotCreationPerVolumeRateExceeded" {
 		return condition.Wait(condition.Of(condition.WaitingForSnapshot, "what", member.Volume, "progress", "AWS allows the next one in a few seconds"))

@@ -37,7 +37,7 @@ func TestASnapshotIsPendingThenFreshThenOld(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := found.Of("main", b.now(), topology.DefaultSnapshotMaxAge)
+		s := found.Summarize("main", b.now(), topology.DefaultSnapshotMaxAge)
 		return s.Fresh, s.Pending != ""
 	}
 	want := func(when string, fresh, pending bool) {

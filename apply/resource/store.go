@@ -82,7 +82,7 @@ func (s *stateStore) put(ctx context.Context, location s3Path, content string, c
 		in.IfNoneMatch = aws.String("*")
 	}
 	_, err := callInBucketRegion(ctx, s, location.bucket, s.api.PutObject, in)
-	if err != nil && awsapi.Busy(err) {
+	if err != nil && awsapi.IsResourceBusy(err) {
 		return &condition.WaitError{Reason: BusyWith("the same file for another client"), Refused: true}
 	}
 	return err
@@ -110,7 +110,7 @@ func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool)
 		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &location.bucket, Key: &location.key})
 		return err == nil && slices.ContainsFunc(acl.Grants, isPublicReadGrant), err
 	}
-	public, err := awsapi.PublicPolicy(callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
+	public, err := awsapi.IsPolicyPublic(callInBucketRegion(ctx, s, location.bucket, s.api.GetBucketPolicyStatus, &s3.GetBucketPolicyStatusInput{Bucket: &location.bucket}))
 	return !public, err
 }
 

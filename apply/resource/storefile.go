@@ -66,7 +66,7 @@ func filesWithIPsecKeys(ctx context.Context, store *stateStore, t task[topology.
 	}
 	keys, err := store.readFile(ctx, t.ids, topology.CiliumPassword)
 	if err == nil {
-		keys, err = kopskeys.IPsec(keys)
+		keys, err = kopskeys.CiliumIPsecYAML(keys)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", topology.CiliumPassword, err)

@@ -45,9 +45,9 @@ func TestAChannelThatIsWrittenWithKarpentersAddonHasTheHashOfCiliumsKeys(t *test
 	hash := func(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 	w.create(t, aStoreFile(topology.CiliumPassword, `{"Data": "a2V5czogcmVhbA=="}`)) // keys: real
 	addon := aStoreFile("addons/karpenter.sh/a.yaml", "a: 1")
-	addon.IPsecAddon, addon.With = topology.NoIPsecKeys, []topology.BootFile{{Path: topology.Channel, Content: hash(topology.NoIPsecKeys)}}
+	addon.IPsecAddon, addon.With = topology.NoIPsecKeys, []topology.BootFile{{Path: topology.BootstrapChannel, Content: hash(topology.NoIPsecKeys)}}
 	w.create(t, addon)
-	if got, want := w.stored(t, testCluster+"/"+topology.Channel), hash("stringData:\n  keys: real\n"); got != want {
+	if got, want := w.stored(t, testCluster+"/"+topology.BootstrapChannel), hash("stringData:\n  keys: real\n"); got != want {
 		t.Errorf("the channel has %q, want %q", got, want)
 	}
 }

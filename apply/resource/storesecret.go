@@ -51,11 +51,11 @@ func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) 
 		if err != nil {
 			return "", err
 		}
-		if err := s.store.put(ctx, location, content, true); err != nil && !awsapi.AlreadyExists(err) {
+		if err := s.store.put(ctx, location, content, true); err != nil && !awsapi.IsAlreadyExists(err) {
 			return "", err
 		}
 	}
-	if want.Public() != "" {
+	if want.PublicPartName() != "" {
 		if err := s.writePublicPart(ctx, want, location, t.ids); err != nil {
 			return "", fmt.Errorf("publish the public half of %s: %w", want.Path, err)
 		}
@@ -69,8 +69,8 @@ func (s storeSecrets) existingOrNewContent(ctx context.Context, want topology.St
 	if want.Keyset() == "" { // the least-privilege IAM policy allows reading keysets, but no other secrets
 		return s.secrets.takeSecret(ctx, want.Path)
 	}
-	for _, place := range want.Places() {
-		if content, err := s.store.readFile(ctx, ids, place); err == nil || !awsapi.NotFound(err) {
+	for _, place := range want.CandidatePaths() {
+		if content, err := s.store.readFile(ctx, ids, place); err == nil || !awsapi.IsNotFound(err) {
 			return content, err
 		}
 	}
@@ -88,15 +88,15 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 	if err != nil {
 		return err
 	}
-	extract := kopskeys.Public
+	extract := kopskeys.StripPrivateKeys
 	if want.Keyset() == "" {
-		extract = kopskeys.Digest
+		extract = kopskeys.SecretDigest
 	}
 	publicPart, err := extract(content)
 	if err != nil {
 		return err
 	}
-	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.Public(), etag)), publicPart, false)
+	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.PublicPartName(), etag)), publicPart, false)
 }
 
 // secretGenerator generates all secrets of a plan in one batch, because each batch starts an external process. It forgets each

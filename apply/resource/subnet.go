@@ -39,7 +39,7 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 	}
 	in := &ec2.CreateSubnetInput{
 		VpcId: t.idOf(t.want.VPC), AvailabilityZone: &t.want.Zone, Ipv6CidrBlock: ipv6,
-		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSubnet, t.want.Tags),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSubnet, t.want.Tags),
 	}
 	if t.want.CIDR.IsValid() {
 		in.CidrBlock = aws.String(t.want.CIDR.String())
@@ -97,7 +97,7 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 		return err
 	}
 	_, err = s.clients.EC2.AssociateSubnetCidrBlock(ctx, &ec2.AssociateSubnetCidrBlockInput{SubnetId: &t.id, Ipv6CidrBlock: ipv6})
-	if err != nil && awsapi.AlreadyExists(err) {
+	if err != nil && awsapi.IsAlreadyExists(err) {
 		return condition.Wait(BusyWith("the subnet's IPv6 range"))
 	}
 	return err
@@ -108,7 +108,7 @@ func (s subnets) addIPv6(ctx context.Context, t task[topology.Subnet]) error {
 func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (*string, error) {
 	index, isRelative := strings.CutPrefix(t.want.IPv6CIDR, "/64#")
 	if !isRelative {
-		return awsapi.Present(t.want.IPv6CIDR), nil
+		return awsapi.StringOrNil(t.want.IPv6CIDR), nil
 	}
 	out, err := s.clients.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: t.idsOf([]topology.Ref{t.want.VPC})})
 	if err != nil {

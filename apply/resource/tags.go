@@ -25,7 +25,7 @@ type tagChange struct {
 // tagChangeOf builds a tagChange from the "tags[KEY]" fields of a change.
 func tagChangeOf(change diff.Change) tagChange {
 	result := tagChange{set: topology.Tags{}}
-	wanted := topology.Labels(change.Want)
+	wanted := topology.TagsOf(change.Want)
 	for _, f := range change.Fields {
 		key, ok := strings.CutPrefix(f.Path, "tags[")
 		key = strings.TrimSuffix(key, "]")
@@ -83,7 +83,7 @@ func applyTagChange[SetIn, DropIn, SetOut, DropOut, Option any](ctx context.Cont
 
 // ownedByNameFilters returns EC2 filters that match the cluster's ownership tag and the Name tag of want.
 func (e env) ownedByNameFilters(want topology.Resource) []ec2types.Filter {
-	return append(ownedFilters(e.cluster), awsapi.Filter("tag:"+topology.TagName, topology.Labels(want)[topology.TagName]))
+	return append(ownedFilters(e.cluster), awsapi.Filter("tag:"+topology.TagName, topology.TagsOf(want)[topology.TagName]))
 }
 
 // ownedFilters returns EC2 filters that match the cluster's ownership tag.

@@ -166,7 +166,7 @@ func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) er
 	if err != nil {
 		return err
 	}
-	replaces, recorded := topology.ParseReplaces(tag)
+	replaces, recorded := topology.ParseReplacesTag(tag)
 	if !recorded || replaces.AWSName != lb.classicName {
 		replaces = topology.Replaces{AWSName: lb.classicName, Since: t.now()}
 		if err := setELBTags(ctx, t.api, lb.arn, tagChange{set: topology.Tags{topology.TagReplaces: replaces.Tag()}}); err != nil {
@@ -174,7 +174,7 @@ func (t Takeovers) awaitDNSGracePeriod(ctx context.Context, lb replacementLB) er
 		}
 	}
 	if until := replaces.Since.Add(dnsGracePeriod); t.now().Before(until) {
-		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).Lasting(replaces.Since, until))
+		return condition.Wait(condition.Of(condition.NameRemembered, "time", until.UTC().Format(time.TimeOnly)).WithPeriod(replaces.Since, until))
 	}
 	return nil
 }

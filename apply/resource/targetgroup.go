@@ -46,7 +46,7 @@ func (g targetGroups) create(ctx context.Context, t task[topology.TargetGroup]) 
 	return callForID(ctx, g.clients.ELB.CreateTargetGroup, &elb.CreateTargetGroupInput{
 		Name: &want.Name, VpcId: t.idOf(want.VPC), TargetType: elbtypes.TargetTypeEnumInstance,
 		Port: aws.Int32(int32(want.Port)), Protocol: elbtypes.ProtocolEnum(want.Protocol),
-		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.Present(want.HealthPath),
+		HealthCheckProtocol: elbtypes.ProtocolEnum(want.HealthProtocol), HealthCheckPath: awsapi.StringOrNil(want.HealthPath),
 		HealthCheckIntervalSeconds: aws.Int32(int32(want.HealthInterval)),
 		HealthyThresholdCount:      aws.Int32(int32(want.HealthyThreshold)),
 		UnhealthyThresholdCount:    aws.Int32(int32(want.UnhealthyThreshold)),
@@ -67,7 +67,7 @@ func (g targetGroups) setHealthCheck(ctx context.Context, t task[topology.Target
 	}
 	if want.HealthProtocol != have.HealthProtocol || want.HealthPath != have.HealthPath {
 		in.HealthCheckProtocol = elbtypes.ProtocolEnum(want.HealthProtocol)
-		in.HealthCheckPath = awsapi.Present(want.HealthPath)
+		in.HealthCheckPath = awsapi.StringOrNil(want.HealthPath)
 	}
 	_, err := g.clients.ELB.ModifyTargetGroup(ctx, in)
 	return WaitIfBusy(err, BusyWith("the target group"))

@@ -74,7 +74,7 @@ func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, inp
 		switch state, err := checkLiveness(ctx, id); {
 		case err != nil && state == resourceDead:
 			return "", err
-		case err != nil && !awsapi.NotFound(err):
+		case err != nil && !awsapi.IsNotFound(err):
 			return id, err
 		case state == resourceLive:
 			return id, nil

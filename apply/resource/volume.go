@@ -39,15 +39,15 @@ func (v volumes) findExisting(ctx context.Context, t task[topology.Volume]) ([]s
 	if err != nil {
 		return nil, err
 	}
-	return awsapi.Texts(out.Volumes, func(found ec2types.Volume) *string { return found.VolumeId }), nil
+	return awsapi.MapToStrings(out.Volumes, func(found ec2types.Volume) *string { return found.VolumeId }), nil
 }
 
 func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, error) {
 	want := t.want
 	in := &ec2.CreateVolumeInput{
 		AvailabilityZone: &want.Zone, VolumeType: ec2types.VolumeType(want.Type), Size: aws.Int32(int32(want.SizeGiB)),
-		Iops: awsapi.Positive(want.IOPS), Throughput: awsapi.Positive(want.Throughput), Encrypted: &want.Encrypted, KmsKeyId: awsapi.Present(want.KMSKey),
-		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVolume, want.Tags),
+		Iops: awsapi.Int32OrNil(want.IOPS), Throughput: awsapi.Int32OrNil(want.Throughput), Encrypted: &want.Encrypted, KmsKeyId: awsapi.StringOrNil(want.KMSKey),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVolume, want.Tags),
 	}
 	return v.clientTokens().createWithToken(ctx, want.Ref(), in, func(token string) (string, error) {
 		in.ClientToken = &token
@@ -80,9 +80,9 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 	}
 	_, err := v.clients.EC2.ModifyVolume(ctx, &ec2.ModifyVolumeInput{
 		VolumeId: &t.id, VolumeType: ec2types.VolumeType(t.want.Type), Size: aws.Int32(int32(t.want.SizeGiB)),
-		Iops: awsapi.Positive(t.want.IOPS), Throughput: awsapi.Positive(t.want.Throughput),
+		Iops: awsapi.Int32OrNil(t.want.IOPS), Throughput: awsapi.Int32OrNil(t.want.Throughput),
 	})
-	if err != nil && awsapi.Busy(err) {
+	if err != nil && awsapi.IsResourceBusy(err) {
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !t.change.HasPrefix("tags[")}
 	}

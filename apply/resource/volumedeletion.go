@@ -119,7 +119,7 @@ func checkDetached(v ec2types.Volume) error {
 	return nil
 }
 
-func retiredMark(tags []ec2types.Tag) string { return awsapi.TagOf(tags, topology.TagRetired) }
+func retiredMark(tags []ec2types.Tag) string { return awsapi.TagValue(tags, topology.TagRetired) }
 
 // markDetached tags the volume with the current time. On success it returns a wait error, so the next reconcile takes the
 // snapshot.
@@ -181,7 +181,7 @@ func (r volumeDeleter) ensureSnapshot(ctx context.Context, have topology.Volume,
 		VolumeId:    aws.String(id),
 		Description: aws.String(fmt.Sprintf("etcd volume %s (%s), kept when cluster %s was deleted", have.Name, id, r.cluster)),
 		// The volume's tags include the mark, and identify the etcd member.
-		TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeSnapshot, userTags(v.Tags)),
+		TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeSnapshot, userTags(v.Tags)),
 	})
 	if err != nil {
 		return WaitIfBusy(err, BusyWith("the volume"))

@@ -31,7 +31,7 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	if err != nil {
 		return err
 	}
-	if len(found) > 0 && awsapi.TagOf(found[0].Tags, key) != "" {
+	if len(found) > 0 && awsapi.TagValue(found[0].Tags, key) != "" {
 		return nil
 	}
 	return v.tagEC2(ctx, instanceID, tagChange{set: topology.Tags{key: strconv.Itoa(t.have.SizeGiB)}})

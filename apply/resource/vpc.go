@@ -25,12 +25,12 @@ func (e env) vpcs() kindHandler {
 			if err != nil {
 				return nil, err
 			}
-			return awsapi.Texts(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
+			return awsapi.MapToStrings(out.Vpcs, func(found ec2types.Vpc) *string { return found.VpcId }), nil
 		},
 		create: func(ctx context.Context, t task[topology.VPC]) (string, error) {
 			return callForID(ctx, v.api.CreateVpc, &ec2.CreateVpcInput{
 				CidrBlock: aws.String(t.want.CIDR.String()), AmazonProvidedIpv6CidrBlock: &t.want.AmazonIPv6,
-				TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVpc, t.want.Tags),
+				TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVpc, t.want.Tags),
 			}, func(out *ec2.CreateVpcOutput) *string { return out.Vpc.VpcId })
 		},
 		defaults:   topology.VPC{DNSSupport: true},

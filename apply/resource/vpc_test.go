@@ -63,7 +63,7 @@ func TestTwoVPCsOfOneNameAreNeverChosenFrom(t *testing.T) {
 		w.create(t, aDHCPOptions())
 		for range 2 {
 			_, err := w.env.clients.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{
-				CidrBlock: aws.String("172.20.0.0/16"), TagSpecifications: awsapi.Tagged(ec2types.ResourceTypeVpc, aVPC().Tags),
+				CidrBlock: aws.String("172.20.0.0/16"), TagSpecifications: awsapi.TagSpecifications(ec2types.ResourceTypeVpc, aVPC().Tags),
 			})
 			if err != nil {
 				t.Fatal(err)

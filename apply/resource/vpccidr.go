@@ -71,7 +71,7 @@ func (c vpcCIDRs) remove(ctx context.Context, t task[topology.VPCCIDR]) error {
 		return err
 	}
 	_, err = c.clients.EC2.DisassociateVpcCidrBlock(ctx, &ec2.DisassociateVpcCidrBlockInput{AssociationId: &t.id})
-	if err != nil && !awsapi.NotFound(err) {
+	if err != nil && !awsapi.IsNotFound(err) {
 		return err
 	}
 	return c.tagEC2(ctx, vpc, tagChange{drop: []string{topology.VPCCIDRTag(t.have.CIDR)}})

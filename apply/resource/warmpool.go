@@ -51,8 +51,8 @@ func (g Groups) removeWarmPool(ctx context.Context, t task[topology.AutoScalingG
 // WarmInstances returns the IDs of the instances that are in the group's warm pool now.
 func (g Groups) WarmInstances(ctx context.Context, group topology.AutoScalingGroup) ([]string, error) {
 	pages := autoscaling.NewDescribeWarmPoolPaginator(g.api, &autoscaling.DescribeWarmPoolInput{AutoScalingGroupName: &group.Name})
-	ids, err := awsapi.All(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []string {
-		return awsapi.Texts(p.Instances, func(i asgtypes.Instance) *string { return i.InstanceId })
+	ids, err := awsapi.CollectPages(ctx, pages, func(p *autoscaling.DescribeWarmPoolOutput) []string {
+		return awsapi.MapToStrings(p.Instances, func(i asgtypes.Instance) *string { return i.InstanceId })
 	})
 	return ids, WaitIfBusy(err, GroupBusy)
 }

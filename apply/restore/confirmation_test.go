@@ -70,15 +70,15 @@ func TestWhatIsRememberedOfEtcd(t *testing.T) {
 	waiting := []string{confirm.Scope{}.RequestAt(printed, confirm.Restore, "").ID}
 	for name, c := range map[string]struct {
 		known    Etcd
-		sighting Sighting
+		sighting ProbeResult
 		want     Etcd
 	}{
-		"the first sighting":     {Etcd{}, Sighting{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
-		"nothing has happened":   {healthy, Sighting{ClusterID: "a"}, healthy},
-		"an outage begins":       {healthy, Sighting{QuorumSeen: printed}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printed}},
-		"it ends":                {Etcd{ClusterID: "a", Outage: true}, Sighting{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
-		"a waiting ID is voided": {healthy, Sighting{ClusterID: "a", Given: waiting}, Etcd{ClusterID: "a", QuorumSeen: now}},
-		"another cluster ID":     {healthy, Sighting{ClusterID: "b"}, Etcd{ClusterID: "b", QuorumSeen: before, Alert: Alert{Since: now, PreviousID: "a"}}},
+		"the first sighting":     {Etcd{}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"nothing has happened":   {healthy, ProbeResult{ClusterID: "a"}, healthy},
+		"an outage begins":       {healthy, ProbeResult{QuorumSeen: printed}, Etcd{ClusterID: "a", Outage: true, QuorumSeen: printed}},
+		"it ends":                {Etcd{ClusterID: "a", Outage: true}, ProbeResult{ClusterID: "a"}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"a waiting ID is voided": {healthy, ProbeResult{ClusterID: "a", Given: waiting}, Etcd{ClusterID: "a", QuorumSeen: now}},
+		"another cluster ID":     {healthy, ProbeResult{ClusterID: "b"}, Etcd{ClusterID: "b", QuorumSeen: before, Alert: Alert{Since: now, PreviousID: "a"}}},
 	} {
 		c.sighting.At = now
 		if got := c.known.Observe(c.sighting); got != c.want {

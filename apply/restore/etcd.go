@@ -28,8 +28,8 @@ type Alert struct {
 	Mismatches int `json:"mismatches,omitempty"`
 }
 
-// A Sighting is the result of one probe of etcd main.
-type Sighting struct {
+// A ProbeResult is the result of one probe of etcd main.
+type ProbeResult struct {
 	// ClusterID is empty if no majority answered.
 	ClusterID string
 	At        time.Time
@@ -41,7 +41,7 @@ type Sighting struct {
 
 // Observe returns the state updated with a probe. The result is unchanged unless something relevant has happened, so that
 // routine probes cause no write.
-func (e Etcd) Observe(s Sighting) Etcd {
+func (e Etcd) Observe(s ProbeResult) Etcd {
 	if s.ClusterID == "" {
 		if e.ClusterID != "" && !e.Outage {
 			e.Outage = true

@@ -46,6 +46,6 @@ func (w writer) KeepBootFiles(ctx context.Context, group topology.Ref, version s
 	return w.Keep(ctx, w.scope.Plan.Change(group).Have, version)
 }
 
-func (w writer) Settle(ctx context.Context, group topology.AutoScalingGroup) error {
+func (w writer) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
 	return w.scope.UpdateGroup(ctx, group)
 }

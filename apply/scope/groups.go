@@ -31,10 +31,10 @@ func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup
 			return err
 		}
 	}
-	if c.MovesPin() {
+	if c.ChangesTemplateVersion() {
 		return s.Resources.BootFiles.Pin(ctx, group)
 	}
-	return s.Resources.BootFiles.Correct(ctx, c)
+	return s.Resources.BootFiles.CorrectDrift(ctx, c)
 }
 
 // PrepareGroups must run before any other work on groups. It removes the halt tags of halts that have ended, and restores the
@@ -43,17 +43,17 @@ func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup
 func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repair) {
 	for group := range s.EndedHalts {
 		if err := s.Resources.Groups.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {
-			repairs = append(repairs, controlplane.Repair{Advice: repair.Advice{Verb: repair.Forget, Group: group, Reason: step.ReasonOf(err)}, Err: err})
+			repairs = append(repairs, controlplane.Repair{Advice: repair.Advice{Verb: repair.ClearMarks, Group: group, Reason: step.ReasonOf(err)}, Err: err})
 		}
 	}
 	for _, group := range topology.Of[topology.AutoScalingGroup](s.Have) {
-		if group.Boots() || ctx.Err() != nil {
+		if group.HasMatchingBootConfig() || ctx.Err() != nil {
 			continue
 		}
 		if acted, err := s.Resources.BootFiles.Restore(ctx, group); acted || err != nil {
-			reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).On(group.Ref())
+			reason := condition.Of(condition.BootFilesRestored, "group", group.Ref()).WithSubject(group.Ref())
 			done := controlplane.Repair{Advice: repair.Advice{Verb: repair.Restore, Group: group.Ref(), Reason: reason}, Acted: acted}
-			repairs = append(repairs, done.With(err))
+			repairs = append(repairs, done.WithError(err))
 		}
 	}
 	return repairs
@@ -62,7 +62,7 @@ func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repai
 // ReleaseUnused undoes every suspension, cordon, taint and deregistration that Quorate has made and that this reconcile did
 // not need. It is called after the last operation, and returns only failures.
 func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []controlplane.Repair {
-	if ctx.Err() != nil || s.Plan.EndsCluster() && s.Proceeds() {
+	if ctx.Err() != nil || s.Plan.IsTeardown() && s.Proceeds() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
@@ -82,7 +82,7 @@ func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []control
 		}
 		err = errors.Join(err, s.Nodes.ReleaseNodes(ctx, blocked || report.Halted, isBusy))
 	}
-	return controlplane.NotReleased(err)
+	return controlplane.ReportReleaseError(err)
 }
 
 // isRolloutBlockedByFailure reports whether a step has failed, and the first step that removes nodes is waiting for an earlier

@@ -90,7 +90,7 @@ func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group
 	change := s.Plan.Change(ref)
 	marks := s.ControlPlane.ReadMarks(ref, s.Marks[ref])
 	settings := s.Rolling[ref]
-	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.Warm() }
+	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.IsInWarmPool() }
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: s.MinSize(want), Desired: s.Desired[ref], Limit: settings.RecoveryLimit(),
 		Replaces: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,

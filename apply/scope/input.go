@@ -120,7 +120,7 @@ func (in Input) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
 	settings.ForceAfter = 0
 	settings.Unmanaged = false
-	settings.ReadyWithin = cmp.Or(repair.Read(in.Marks[group]).From.Limit, settings.RecoveryLimit())
+	settings.ReadyWithin = cmp.Or(repair.ParseMarks(in.Marks[group]).From.Limit, settings.RecoveryLimit())
 	return settings
 }
 
@@ -135,7 +135,7 @@ func findStaleRead(created creation.Log, t Target) condition.Condition {
 		if entry.ID == "" || !wanted {
 			continue
 		}
-		if !t.Plan.EndsCluster() || creation.Repeatable(ref.Kind) {
+		if !t.Plan.IsTeardown() || creation.CanDuplicate(ref.Kind) {
 			return resource.NotShownUntil(ref, entry)
 		}
 	}
@@ -150,7 +150,7 @@ func (o Observed) HasControlPlane() bool { return len(topology.ControlPlaneGroup
 func (o Observed) IsStopped() bool {
 	groups := topology.ControlPlaneGroups(o.Have)
 	return o.Stopped && len(groups) > 0 && !slices.ContainsFunc(groups, func(g topology.AutoScalingGroup) bool {
-		return g.Max > 0 || len(topology.Members(g.Ref(), o.Instances)) > 0
+		return g.Max > 0 || len(topology.ActiveInstances(g.Ref(), o.Instances)) > 0
 	})
 }
 

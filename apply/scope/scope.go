@@ -125,7 +125,7 @@ func New(cfg Config, in Input, mode Mode) *Scope {
 		Have: s.Have, Instances: s.Instances, Marks: s.Marks, RestoredAt: s.Restore.Started, Plan: s.Plan, Rolling: s.Rolling, Proceeds: s.Proceeds(), Paused: s.Paused,
 	})
 	s.ControlPlane = s.newControlPlane()
-	s.Runner = step.Runner{Changed: s.ControlPlane.Changed, Progress: s.Progress, Now: cfg.Now}
+	s.Runner = step.Runner{Changed: s.ControlPlane.MarkChanged, Progress: s.Progress, Now: cfg.Now}
 	return s
 }
 
@@ -157,7 +157,7 @@ func (s *Scope) RunSteps(ctx context.Context, steps []order.Step) []step.Outcome
 // AdmitStep returns a [*condition.WaitError] if a step may not start, whichever operation handles it. After a stale read, only
 // creations and in-place updates may start. During a pause only rollouts continue, up to their next safe point.
 func (s *Scope) AdmitStep(c diff.Change) error {
-	needsFreshRead := c.Effect != diff.Create && c.Effect != diff.InPlace && !s.Plan.EndsCluster()
+	needsFreshRead := c.Effect != diff.Create && c.Effect != diff.InPlace && !s.Plan.IsTeardown()
 	if stale := s.StaleRead(); needsFreshRead && stale.Code != "" {
 		return condition.WaitIdle(stale)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -102,8 +102,8 @@ func (r Report) Has(s State) bool {
 	return slices.ContainsFunc(r.Outcomes, func(o Outcome) bool { return o.State == s })
 }
 
-// Done returns the resources whose changes were completed.
-func (r Report) Done() []topology.Ref {
+// CompletedRefs returns the resources whose changes were completed.
+func (r Report) CompletedRefs() []topology.Ref {
 	var refs []topology.Ref
 	for _, o := range r.Outcomes {
 		if o.State == Done {
@@ -152,9 +152,9 @@ func (r Report) EtcdUsage() []controlplane.EtcdUsage {
 // Reason returns [Report.Why] as text.
 func (r Report) Reason() string { return r.Why().String() }
 
-// Stopped reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
+// IsHaltedForAuthor reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
 // halted groups.
-func (r Report) Stopped() bool {
+func (r Report) IsHaltedForAuthor() bool {
 	if !r.Halted || r.Superseded {
 		return false
 	}
@@ -170,7 +170,7 @@ func (r Report) Waits() []condition.Condition {
 	}
 	for _, o := range r.Outcomes {
 		if o.State == Waiting && o.Behind.IsZero() {
-			all = append(all, o.Reason.On(o.Ref))
+			all = append(all, o.Reason.WithSubject(o.Ref))
 		}
 	}
 	return append(all, r.Settling...)
@@ -182,13 +182,13 @@ func (r Report) firstReason(s State) condition.Condition {
 		switch {
 		case o.State != s || !o.Behind.IsZero():
 		case o.Zone != "":
-			return o.Reason.On(o.Ref) // no prefix: the reason already names the zone
+			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:
-			return o.Reason.On(o.Ref)
+			return o.Reason.WithSubject(o.Ref)
 		case o.Reason.Code == condition.CommitUnconfirmed, o.Reason.Code == condition.CommitSuperseded:
 			return o.Reason // the reason is about the commit, not about this step
 		default:
-			return o.Reason.On(o.Ref).Prefix(o.Ref.String() + ": ")
+			return o.Reason.WithSubject(o.Ref).Prefix(o.Ref.String() + ": ")
 		}
 	}
 	return condition.Condition{}

@@ -78,7 +78,7 @@ func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology
 	execute := func(part func(context.Context) error) error {
 		slots <- struct{}{}
 		defer func() { <-slots }()
-		return r.runPart(awsapi.Collect(ctx, &requests), &out, part)
+		return r.runPart(awsapi.WithRequests(ctx, &requests), &out, part)
 	}
 	var complete bool
 	var err error
@@ -149,10 +149,10 @@ func (o *Outcome) setState(err error) {
 		if wait.Idle || deletionRefused {
 			o.Acted = false
 		}
-	case awsapi.Propagating(err):
+	case awsapi.IsIAMPropagating(err):
 		o.State = Waiting
 		o.Reason = condition.Of(condition.NotShownYet, "what", "the new instance profile or role")
-	case awsapi.Postponed(err):
+	case awsapi.IsTransient(err):
 		o.State = Waiting
 		o.Reason = ReasonOf(err)
 	default:
@@ -172,7 +172,7 @@ func callWithRecover(ctx context.Context, part func(context.Context) error) (err
 func (r Runner) RunOne(ctx context.Context, ref topology.Ref, effect diff.Effect, work func(context.Context, *Outcome) error) Outcome {
 	out := Outcome{Ref: ref, Effect: effect}
 	var requests awsapi.Requests
-	err := r.runPart(awsapi.Collect(ctx, &requests), &out, func(ctx context.Context) error { return work(ctx, &out) })
+	err := r.runPart(awsapi.WithRequests(ctx, &requests), &out, func(ctx context.Context) error { return work(ctx, &out) })
 	out.Requests, out.RequestCount = requests.All()
 	out.Acted = out.RequestCount > 0
 	out.setState(err)

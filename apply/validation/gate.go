@@ -129,17 +129,17 @@ func (t *Tracker) describeWatch(id string) condition.Condition {
 	case !failing:
 		return condition.Of(condition.Validating, "what", strings.TrimPrefix(id, evictedPrefix), "count", t.Record.Watches[id].Successes, "needed", requiredSuccesses)
 	case p.Unknown:
-		return condition.Of(condition.CheckUnknown, "why", p.Long(), "id", p.IgnoreAs).Begun(since)
+		return condition.Of(condition.CheckUnknown, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
 	case t.isOverdue(id):
-		return condition.Of(condition.HealthRegressed, "why", p.Long(), "id", p.IgnoreAs).Begun(since)
+		return condition.Of(condition.HealthRegressed, "why", p.Long(), "id", p.IgnoreAs).WithSince(since)
 	}
-	return condition.Of(condition.HealthPending, "why", p.Long()).Lasting(since, until)
+	return condition.Of(condition.HealthPending, "why", p.Long()).WithPeriod(since, until)
 }
 
 // awaitGroupSize returns a wait until the group has at least minimum validated instances. A group that was rolled also needs
 // as many as it had before the rollout, or its desired capacity if an autoscaler has lowered that since.
 func (t *Tracker) awaitGroupSize(g Group, minimum int) condition.Condition {
-	members := topology.Members(g.Ref, t.in.Instances)
+	members := topology.ActiveInstances(g.Ref, t.in.Instances)
 	unvalidated := slices.DeleteFunc(slices.Clone(members), func(m topology.Instance) bool { return !t.isUnvalidated(m.ID) })
 	needed := max(minimum, min(g.Desired, t.Record.Groups[g.Ref]))
 	have := len(members) - len(unvalidated)
@@ -149,7 +149,7 @@ func (t *Tracker) awaitGroupSize(g Group, minimum int) condition.Condition {
 	if wait := t.AwaitNewInstances(g.Ref); wait.Code != "" {
 		return wait
 	}
-	return condition.Of(condition.GroupShort, "group", g.Ref, "count", have, "least", needed).On(g.Ref)
+	return condition.Of(condition.GroupShort, "group", g.Ref, "count", have, "least", needed).WithSubject(g.Ref)
 }
 
 // AwaitNewInstances returns what the new instances of a group still lack, or zero if all of them are validated.
@@ -158,7 +158,7 @@ func (t *Tracker) AwaitNewInstances(group topology.Ref) condition.Condition {
 		return t.healthUnknown()
 	}
 	if waits := t.describeWatches(func(id string, _ *Watch) bool { return t.isUnvalidated(id) && t.instances[id].Group == group }); len(waits) > 0 {
-		return waits[0].On(group)
+		return waits[0].WithSubject(group)
 	}
 	return condition.Condition{}
 }
@@ -199,7 +199,7 @@ func (t *Tracker) describeCanary(c *Canary) condition.Condition {
 	case c.HealthySince.IsZero():
 		return condition.Of(condition.CanaryFirst)
 	}
-	return condition.Of(condition.CanaryBaking, "group", c.Group.Name, "time", t.Record.Bake).Lasting(c.HealthySince, c.HealthySince.Add(t.Record.Bake))
+	return condition.Of(condition.CanaryBaking, "group", c.Group.Name, "time", t.Record.Bake).WithPeriod(c.HealthySince, c.HealthySince.Add(t.Record.Bake))
 }
 
 // IsValidated reports whether an instance counts as capacity: it predates the rollout, or has been validated since.
@@ -221,9 +221,9 @@ func (t *Tracker) IsGroupValidated(ref topology.Ref) bool {
 	return t.in.Err == nil && len(t.replacementBlockers(topology.Instance{})) == 0 && t.awaitGroupSize(g, 0).Code == ""
 }
 
-// Overdue returns the problem that is blamed on the group's current launch template. It is zero if there is none, or if the
+// OverdueCause returns the problem that is blamed on the group's current launch template. It is zero if there is none, or if the
 // problem is within its time limit.
-func (t *Tracker) Overdue(group topology.Ref) Cause { return t.overdue[group] }
+func (t *Tracker) OverdueCause(group topology.Ref) Cause { return t.overdue[group] }
 
 // HaltCause returns the validation failure that halted a group's rollout. It is zero if the rollout halted for another reason.
 func (t *Tracker) HaltCause(group topology.Ref) Cause { return t.Record.Causes[group] }

@@ -43,9 +43,9 @@ func (t *Tracker) findStrandedPod(m topology.Instance) (Problem, bool) {
 		if !mustMove || t.isIgnored(pod.Workload) {
 			continue
 		}
-		fits := func(n kube.Node) bool { return pod.Placement.Rejects(n) == "" }
+		fits := func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" }
 		// A pod that does not fit on its current node would be stranded by any drain, so the new template is not at fault.
-		if why := pod.Placement.Rejects(successor.InPlaceOf(old)); why != "" && fits(old) && !slices.ContainsFunc(others, fits) {
+		if why := pod.Placement.RejectionReason(successor.WithLocationOf(old)); why != "" && fits(old) && !slices.ContainsFunc(others, fits) {
 			return Problem{
 				Text:  "pod " + pod.Name + " cannot move to the new node " + successor.Name + " or to another group: " + why,
 				Short: pod.Workload + " does not fit on new nodes", IgnoreAs: pod.Workload,

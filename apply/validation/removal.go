@@ -51,8 +51,8 @@ type RemovalHalt struct {
 	Workload string `json:"workload,omitempty"`
 }
 
-// Request returns the confirmation that ends the halt. halted is false if the removal has not halted.
-func (r Removal) Request(scope confirm.Scope) (request confirm.Request, halted bool) {
+// ConfirmationRequest returns the confirmation that ends the halt. halted is false if the removal has not halted.
+func (r Removal) ConfirmationRequest(scope confirm.Scope) (request confirm.Request, halted bool) {
 	if r.Halt.At.IsZero() {
 		return confirm.Request{}, false
 	}
@@ -61,7 +61,7 @@ func (r Removal) Request(scope confirm.Scope) (request confirm.Request, halted b
 
 // acceptsPendingPods reports whether a user has confirmed that the halted removal may continue although pods stay pending.
 func (t *Tracker) acceptsPendingPods() bool {
-	request, _ := t.Record.Removal.Request(t.in.Confirmations)
+	request, _ := t.Record.Removal.ConfirmationRequest(t.in.Confirmations)
 	return request.Confirmed
 }
 
@@ -164,7 +164,7 @@ func (t *Tracker) remainingNodes() (nodes []kube.Node) {
 }
 
 func (t *Tracker) fitsOnRemainingNode(pod kube.Pod) bool {
-	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.Rejects(n) == "" })
+	return slices.ContainsFunc(t.remainingNodes(), func(n kube.Node) bool { return pod.Placement.RejectionReason(n) == "" })
 }
 
 // countReadyByWorkload counts the ready pods of each workload. It does not count by controller, because each rollout of a
@@ -236,7 +236,7 @@ func (t *Tracker) findShortGroup() condition.Condition {
 		if g.Role != topology.ControlPlane && g.Role != topology.Bastion && ready[g.Ref] < g.Min {
 			why := fmt.Sprintf("%s has %d of at least %d Ready nodes", g.Ref, ready[g.Ref], g.Min)
 			since := t.Record.Removal.ShortSince
-			return condition.Of(condition.WorkersStayFirst, "why", why).Lasting(since, since.Add(g.Limit))
+			return condition.Of(condition.WorkersStayFirst, "why", why).WithPeriod(since, since.Add(g.Limit))
 		}
 	}
 	return condition.Condition{}
@@ -246,11 +246,11 @@ func (t *Tracker) findShortGroup() condition.Condition {
 // that it may continue.
 func (t *Tracker) RemovalHalt() condition.Condition {
 	r := t.Record.Removal
-	request, halted := r.Request(t.in.Confirmations)
+	request, halted := r.ConfirmationRequest(t.in.Confirmations)
 	if !halted || request.Confirmed {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.RemovalHalted, "why", r.Halt.Why, "confirm", request.ID).Begun(r.Halt.At)
+	return condition.Of(condition.RemovalHalted, "why", r.Halt.Why, "confirm", request.ID).WithSince(r.Halt.At)
 }
 
 // AwaitCapacity returns the zero condition if the remaining groups can take over from surplus nodes. It changes the
@@ -298,7 +298,7 @@ func (t *Tracker) AwaitEvictedPods(id string) condition.Condition {
 	case t.in.Err != nil:
 		return t.healthUnknown()
 	case stranded:
-		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).Lasting(d.FailingSince, d.FailingSince.Add(d.Limit))
+		return condition.Of(condition.HealthPending, "why", describeStranded(pod)).WithPeriod(d.FailingSince, d.FailingSince.Add(d.Limit))
 	case d.Successes < requiredSuccesses:
 		return condition.Of(condition.Validating, "what", "what ran on instance "+id, "count", d.Successes, "needed", requiredSuccesses)
 	}

@@ -105,7 +105,7 @@ func (t *Tracker) syncRollout() {
 	}
 	for _, g := range in.Groups {
 		if _, noted := r.Groups[g.Ref]; g.Replaces && !noted {
-			r.Groups[g.Ref] = len(topology.Members(g.Ref, in.Instances))
+			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, in.Instances))
 		}
 	}
 	t.recordAddons()
@@ -198,7 +198,7 @@ func (t *Tracker) isIgnored(id string) bool { return id != "" && slices.Contains
 // wantsWorkers reports whether the cluster should have any worker. Without workers, pods such as CoreDNS cannot be scheduled.
 func (t *Tracker) wantsWorkers() bool {
 	return slices.ContainsFunc(t.in.Groups, func(g Group) bool { return g.Role == topology.Worker && max(g.Min, g.Desired) > 0 }) ||
-		slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() })
+		slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.IsGone() })
 }
 
 // findEvictedProblems records a problem for each controller that has fewer ready pods than before the drain, and also a
@@ -374,7 +374,7 @@ func (t *Tracker) updateCanaries() {
 	}
 	for role, c := range t.Record.Canaries {
 		_, exists := t.instances[c.Instance]
-		members := topology.Members(c.Group, t.in.Instances)
+		members := topology.ActiveInstances(c.Group, t.in.Instances)
 		g := t.findGroup(c.Group)
 		// If the old instance was detached before the record began, its replacement is in the baseline and is never validated.
 		replaced := t.awaitGroupSize(g, 0).Code == "" ||
@@ -443,7 +443,7 @@ func (t *Tracker) hasChangedNodes(g Group) bool {
 	_, rolls := t.Record.Groups[g.Ref]
 	return rolls && slices.ContainsFunc(t.in.Instances, func(m topology.Instance) bool {
 		isNew := !t.Record.Baseline.Instances[m.ID]
-		isLeaving := m.Gone() || !t.in.Nodes[m.ID].Draining.IsZero()
+		isLeaving := m.IsGone() || !t.in.Nodes[m.ID].Draining.IsZero()
 		return t.groupOf(m).Ref == g.Ref && (isNew || isLeaving)
 	})
 }
@@ -453,7 +453,7 @@ func (t *Tracker) hasChangedNodes(g Group) bool {
 func (t *Tracker) findInstanceCause(g Group) Cause {
 	var overdue []string
 	healthy := 0
-	for _, m := range topology.Members(g.Ref, t.in.Instances) {
+	for _, m := range topology.ActiveInstances(g.Ref, t.in.Instances) {
 		_, failing := t.problems[m.ID]
 		switch {
 		case m.Template != g.Template || t.Record.Baseline.Instances[m.ID]:

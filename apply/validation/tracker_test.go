@@ -108,7 +108,7 @@ func (r *rollout) wantWait(group topology.Ref, id string, want condition.Code) {
 
 func (r *rollout) wantCause(want string) {
 	r.Helper()
-	if got := r.Overdue(groupA).Short; got != want {
+	if got := r.OverdueCause(groupA).Short; got != want {
 		r.Errorf("group a rolls back for %q, want %q", got, want)
 	}
 }

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync"
 	"github.com/quorate/quorate/sync/access"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -139,15 +139,15 @@ func (a *applyOptions) converge(ctx context.Context, session *sync.Session) erro
 
 func (a *applyOptions) printSuccess(planned reconcile.Planned) {
 	out := a.cmd.OutOrStdout()
-	if planned.Gone() {
-		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.Ended(), a.service.Calls())
+	if planned.IsDeleted() {
+		fmt.Fprintf(out, "Gone: %s, with %d AWS calls.\n", planned.DescribeLeftovers(), a.service.AWSRequestCount())
 		return
 	}
 	if drift := planned.ReportedDrift(); drift.Code != "" {
 		fmt.Fprintf(out, "Applied, apart from drift that is only reported: %s.\n", drift)
 		return
 	}
-	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n", planned.State.Topology.Len(), a.service.Calls())
+	fmt.Fprintf(out, "Converged: %d resources as the manifest says, with %d AWS calls.\n", planned.State.Topology.Len(), a.service.AWSRequestCount())
 }
 
 // confirmPlan prints the plan and reports whether to apply it. It prompts unless the plan is empty or --yes was given. It fails
@@ -270,10 +270,10 @@ func describeStop(result reconcile.Result) error {
 
 // reconcileDelay returns the time until the next reconcile. It backs off while reconciles see no change.
 func (a *applyOptions) reconcileDelay(memo *reconcile.Memo) time.Duration {
-	if memo.Rolls() {
-		return schedule.Backoff(rolloutInterval(a.cmd, "interval", a.interval), memo.Unchanged())
+	if memo.IsRolling() {
+		return schedule.Backoff(rolloutInterval(a.cmd, "interval", a.interval), memo.UnchangedCount())
 	}
-	return schedule.Backoff(a.interval, memo.Unchanged())
+	return schedule.Backoff(a.interval, memo.UnchangedCount())
 }
 
 // sleep waits for d, or until ctx is canceled.

@@ -95,7 +95,7 @@ func (x *checkOptions) runRemotely(c *cobra.Command, args []string) error {
 		if i > 0 {
 			fmt.Fprintln(c.OutOrStdout())
 		}
-		err = cmp.Or(err, statustext.Details(c.OutOrStdout(), s, time.Now()))
+		err = cmp.Or(err, statustext.WriteDetails(c.OutOrStdout(), s, time.Now()))
 	}
 	switch {
 	case len(all) == 0:
@@ -135,7 +135,7 @@ func (x *checkOptions) checkUntilHealthy(ctx context.Context, c *cobra.Command, 
 		if err != nil {
 			text = err.Error()
 		} else {
-			text = report.Sum(checkup.Plain)
+			text = report.SummaryLine(checkup.NoColor)
 		}
 		if text != lastPrinted {
 			fmt.Fprintf(c.ErrOrStderr(), "… %s\n", text)
@@ -161,7 +161,7 @@ func (x *checkOptions) printReport(c *cobra.Command, report checkup.Report) erro
 	if x.output == "json" {
 		return writeJSON(c.OutOrStdout(), report)
 	}
-	return checkup.Text(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return colorize(c, severityColors[s], text) })
+	return checkup.WriteText(c.OutOrStdout(), report, func(s checkup.Severity, text string) string { return colorize(c, severityColors[s], text) })
 }
 
 var severityColors = map[checkup.Severity]color.Attribute{

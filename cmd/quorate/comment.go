@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/cli"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
@@ -53,7 +53,7 @@ func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems
 	if problems != "" {
 		body.WriteString("### Quorate: problems\n\n")
 		for line := range strings.Lines(problems) {
-			fmt.Fprintf(&body, "- `%s`\n", render.Code(strings.TrimSpace(line)))
+			fmt.Fprintf(&body, "- `%s`\n", render.EscapeCode(strings.TrimSpace(line)))
 		}
 		body.WriteString("\n")
 	}

@@ -161,13 +161,13 @@ func printEntry(w io.Writer, e audit.Entry, steps bool) {
 		author = "  (" + e.Author + ")"
 	}
 	line := fmt.Sprintf("%s  %s #%d  %.10s  %s%s: %s", e.Ended.Format(time.RFC3339), e.Cluster, e.Sequence, e.Commit, e.Result, author, describeEntry(e))
-	fmt.Fprintln(w, printable.Keep(line))
+	fmt.Fprintln(w, printable.StripUnprintable(line))
 	if !steps {
 		return
 	}
 	for _, r := range slices.Concat(e.Reconciles, []audit.Record{e.Record}) {
 		for _, s := range r.Steps {
-			fmt.Fprintln(w, printable.Keep(formatStep(s)))
+			fmt.Fprintln(w, printable.StripUnprintable(formatStep(s)))
 		}
 	}
 }
@@ -241,14 +241,14 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	losses, err := archive.Losses(audit.Ref, audit.Root)
+	losses, err := archive.FindLosses(audit.Ref, audit.Root)
 	if err != nil {
 		return err
 	}
 	for _, l := range losses {
 		trail.Losses = append(trail.Losses, audit.Loss(l))
 	}
-	trail.Has = archive.Has
+	trail.Has = archive.HasCommit
 	findings := trail.Verify()
 	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
 		return err

@@ -117,7 +117,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	for _, f := range cluster.Files {
 		files = append(files, desired.File{Name: filepath.Join(dir, f.Name), Data: f.Data})
 	}
-	if desired.StopsWithoutConsent(files) {
+	if desired.StopsWithoutAllowDowntime(files) {
 		if err := cluster.Annotate(desired.AllowDowntime, "true"); err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	}
 	var clusters []desired.Cluster
 	var problems []desired.Problem
-	err := withKops(c.Context(), true, func(judge desired.Judge) error {
+	err := withKops(c.Context(), true, func(judge desired.ValidateFunc) error {
 		clusters, problems = desired.BuildChecked("", files, access.KopsSchema(c.Context()), func(built desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 			if findKopsErr != nil {
 				return built, nil

@@ -21,7 +21,7 @@ func TestGiteaScript(t *testing.T) {
 func TestKopsVersions(t *testing.T) {
 	t.Parallel()
 	for version := range strings.FieldsSeq(*kopsVersions) {
-		minor, _ := topology.Minor(version)
+		minor, _ := topology.MinorVersion(version)
 		kubernetes := fmt.Sprintf("1.%d.0", minor-1) // whose checksums that kops has built in
 		t.Run(version, func(t *testing.T) {
 			runWithKopsVersions(t, "testdata/kopsversions", map[string]string{"KOPS": version}, "KUBERNETES="+kubernetes)

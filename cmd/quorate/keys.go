@@ -74,7 +74,7 @@ quorate.dev/roll-at.`,
 		if err != nil {
 			return fmt.Errorf("--from: %w", err)
 		}
-		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "secrets/")
+		url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "secrets/")
 		err = kopskeys.PutSecret(ctx, stores, url, name, data, *force)
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%s%s exists; --force replaces it, and keeps no copy", url, name)
@@ -105,7 +105,7 @@ changes nothing.`,
 	x.addClusterFlags(c)
 	keyset := c.Flags().String("keyset", "", "rotate only this keyset, such as kubernetes-ca or service-account (default: all)")
 	return x.configureStoreEdit(c, rendering.RotationSteps, func(ctx context.Context, step string, cluster desired.Cluster, stores *kopsstore.Buckets) error {
-		url := topology.StoreURL(cluster.ConfigBase, cluster.Elsewhere(), "pki/")
+		url := topology.StoreURL(cluster.ConfigBase, cluster.CustomStores(), "pki/")
 		written, err := kopskeys.Rotate(ctx, stores, url, *keyset, func(keysets map[string]string) (map[string]string, error) {
 			return rotateKeysets(ctx, x.access(), cluster, rendering.Rotation{Step: step, Keysets: keysets})
 		})
@@ -148,7 +148,7 @@ func rotateKeysets(ctx context.Context, provider *access.Provider, cluster desir
 	if !status.Ready() || slices.ContainsFunc(slices.Collect(maps.Values(planned.State.Facts.Marks)), isRolling) {
 		return nil, errors.New("no keyset is changed until the last roll has ended and the control plane is ready; run quorate check")
 	}
-	kops, err := provider.KopsProgram()
+	kops, err := provider.InstalledKopsRenderer()
 	if err != nil {
 		return nil, err
 	}

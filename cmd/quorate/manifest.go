@@ -25,14 +25,14 @@ type localManifests struct {
 
 // readManifests reads the manifests in files and folders. store is the state store for clusters without a configBase. judge
 // adds further validation of each cluster, and may be nil.
-func readManifests(ctx context.Context, store string, judge desired.Judge, paths ...string) (localManifests, error) {
+func readManifests(ctx context.Context, store string, judge desired.ValidateFunc, paths ...string) (localManifests, error) {
 	listing, rules, err := gitrepo.ListLocal(paths...)
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
 	reader := manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}
 	m := localManifests{units: reader.Read(listing, store), rules: rules}
-	m.clusters, m.problems = manifests.Valid(m.units)
+	m.clusters, m.problems = manifests.ValidClusters(m.units)
 	for _, r := range listing.Refused {
 		if gitrepo.IsYAML(r.Path) {
 			m.problems = append(m.problems, desired.Problem{File: listing.LocalName(r.Path), Severity: desired.Warning, Message: "not read: " + r.Reason})
@@ -43,14 +43,14 @@ func readManifests(ctx context.Context, store string, judge desired.Judge, paths
 
 // withKops calls build with a judge that validates clusters by running kops offline. If renderAll is set, kops runs for every
 // cluster, and its output is added to the cluster. Otherwise it runs only for clusters that already have an error.
-func withKops(ctx context.Context, renderAll bool, build func(desired.Judge) error) error {
+func withKops(ctx context.Context, renderAll bool, build func(desired.ValidateFunc) error) error {
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {
 		return err
 	}
 	var kopsErr error
 	var once sync.Once // clusters are validated in parallel
-	err = build(bootfiles.Judge(ctx, kops, renderAll, func(err error) { once.Do(func() { kopsErr = err }) }))
+	err = build(bootfiles.NewValidator(ctx, kops, renderAll, func(err error) { once.Do(func() { kopsErr = err }) }))
 	return errors.Join(err, kopsErr)
 }
 

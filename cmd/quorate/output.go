@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 )
 
 func writeJSON(w io.Writer, v any) error {

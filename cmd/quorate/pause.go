@@ -163,7 +163,7 @@ func (t *pauseTarget) locateCluster(ctx context.Context, name string) (locatedCl
 	if base == "" {
 		return found, fmt.Errorf("no manifest in %s names the state store of %s; check the name, or give --state-store s3://BUCKET", strings.Join(paths, ", "), name)
 	}
-	found.storeURL = topology.Beside(base)
+	found.storeURL = topology.ParentFolder(base)
 	cluster := desired.Cluster{Name: name, ConfigBase: base, Region: cmp.Or(t.region, found.manifest.region, os.Getenv("AWS_REGION"), "us-east-1")}
 	provider := access.New(t.access)
 	exists, err := provider.ClusterExists(ctx, cluster)
@@ -211,7 +211,7 @@ func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writ
 	case err != nil:
 		return fmt.Errorf("cannot tell whether the annotation quorate.dev/paused still pauses %s: %w", c.name, err)
 	}
-	stored, _, _ := state.Get[status.Stored](ctx, c.store, status.Document) // only a hint, so an error is ignored
+	stored, _, _ := state.Get[status.Stored](ctx, c.store, status.StoredFileName) // only a hint, so an error is ignored
 	if stored.Status.Operation.Halted {
 		return fmt.Errorf("the rollout of %s has halted, and quorate resume does not end that: %s", c.name, printable.Line(stored.Status.Operation.Halt.WithRemedy()))
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/cli"
 	"github.com/quorate/quorate/internal/prices"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/access"
 )
 

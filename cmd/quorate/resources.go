@@ -29,7 +29,7 @@ func renderResources(c *cobra.Command, selected *selection, output string) error
 	if err != nil {
 		return err
 	}
-	account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.SomeAccount)
+	account := cmp.Or(os.Getenv("AWS_ACCOUNT_ID"), bootfiles.PlaceholderAccount)
 	if cluster, err = bootfiles.Sketch(c.Context(), kops, cluster, account); err != nil {
 		return err
 	}

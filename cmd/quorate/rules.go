@@ -25,7 +25,7 @@ func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []de
 				manifests[c.Name] = filepath.ToSlash(path)
 			}
 		}
-		for _, p := range append(fileProblems, parsed.Unmatched(manifests)...) {
+		for _, p := range append(fileProblems, parsed.FindUnmatchedEnvironments(manifests)...) {
 			if p.File == rules.File {
 				p.File = f.Path
 			}

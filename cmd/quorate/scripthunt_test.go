@@ -34,7 +34,7 @@ var (
 	longestGap = flag.Duration("longest-gap", 0, "fail if nobody leads for longer after a leader was killed")
 )
 
-func leaseOfScripts() time.Duration { return cmp.Or(*scriptLease, lease.Time) }
+func leaseOfScripts() time.Duration { return cmp.Or(*scriptLease, lease.DefaultDuration) }
 
 // shortLeasesCommand is: short-leases
 //

@@ -234,7 +234,7 @@ func dialEtcd(ctx context.Context, cluster desired.Cluster) (*clientv3.Client, e
 	if err != nil {
 		return nil, err
 	}
-	config := kopskeys.TLS(time.Now, authority)
+	config := kopskeys.ClientTLSConfig(time.Now, authority)
 	return clientv3.New(clientv3.Config{
 		Endpoints: []string{"https://127.0.0.1"}, TLS: config, Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {

@@ -71,7 +71,7 @@ func listClusterNames(ctx context.Context, paths []string) (all []string) {
 
 // loadManifests reads the manifests under the selected paths, and validates them with kops.
 func (s *selection) loadManifests(ctx context.Context) (m localManifests, err error) {
-	err = withKops(ctx, s.renderOffline, func(judge desired.Judge) (err error) {
+	err = withKops(ctx, s.renderOffline, func(judge desired.ValidateFunc) (err error) {
 		m, err = readManifests(ctx, resolveStateStore(s.store, s.paths[0]), judge, s.paths...)
 		return err
 	})

@@ -76,7 +76,7 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 		if output == "json" {
 			return cmp.Or(writeJSON(c.OutOrStdout(), all), err)
 		}
-		return cmp.Or(statustext.Table(c.OutOrStdout(), all, now()), err)
+		return cmp.Or(statustext.WriteTable(c.OutOrStdout(), all, now()), err)
 	}
 	return c
 }
@@ -108,7 +108,7 @@ func (x *clusterOptions) observeStatuses(ctx context.Context, problems io.Writer
 	for i, c := range clusters {
 		observers.Go(func() error {
 			all[i] = x.access().Status(ctx, c)
-			all[i].Commit = cmp.Or(all[i].Commit, gitrepo.CheckedOut(filepath.Dir(c.File)))
+			all[i].Commit = cmp.Or(all[i].Commit, gitrepo.WorkingCopyHead(filepath.Dir(c.File)))
 			all[i].Layout = status.Layout{}
 			return nil
 		})
@@ -205,7 +205,7 @@ func (r *serviceClient) getClusters(ctx context.Context, into any) error {
 		token, err = host.ReadSecret(r.tokenFile)
 	}
 	if err == nil && (token != "" || request.URL.User != nil) {
-		_, err = host.Secure(request.URL)
+		_, err = host.RequireHTTPS(request.URL)
 	}
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/condition"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/web"
 	"github.com/quorate/quorate/topology"

@@ -33,8 +33,10 @@ type Type struct {
 	Disks int
 }
 
-// Runs reports whether the type can boot an image of the given architecture.
-func (t Type) Runs(architecture string) bool { return slices.Contains(t.Architectures, architecture) }
+// SupportsArchitecture reports whether the type can boot an image of the given architecture.
+func (t Type) SupportsArchitecture(architecture string) bool {
+	return slices.Contains(t.Architectures, architecture)
+}
 
 //go:embed types.csv
 var typesCSV string

@@ -135,8 +135,8 @@ func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, arg
 // runCounts counts the kops processes that were started, by subcommand.
 var runCounts = map[string]*atomic.Int64{"create": {}, "distrust": {}, "get": {}, "promote": {}, "toolbox": {}, "update": {}, "version": {}}
 
-// Runs returns how often this process has started kops, by the first word of the command, such as "update".
-func Runs() map[string]int64 {
+// RunCounts returns how often this process has started kops, by the first word of the command, such as "update".
+func RunCounts() map[string]int64 {
 	counts := map[string]int64{}
 	for command, count := range runCounts {
 		counts[command] = count.Load()

@@ -114,7 +114,7 @@ func (s *probeSession) similarFields(unknown kopsspec.Field) (similar []kopsspec
 	parent := unknown[:len(unknown)-1]
 	key := unknown.Key()
 	for _, name := range s.candidateNames {
-		if _, isSimilar := kopsspec.Nearest(key, slices.Values([]string{name})); isSimilar && s.fields[parent.Child(name).String()] == "" {
+		if _, isSimilar := kopsspec.SuggestName(key, slices.Values([]string{name})); isSimilar && s.fields[parent.Child(name).String()] == "" {
 			similar = append(similar, parent.Child(name))
 		}
 	}

@@ -134,7 +134,7 @@ func TestHostileKeysCostABoundedAmount(t *testing.T) {
 func TestABuildReportsEachMistakeOnceAndTheMisspeltFieldFirst(t *testing.T) {
 	files := []desired.File{{Name: "cluster.yaml", Data: []byte(head + "  subnest: []\n  networkCIDR: 5\n")}}
 	_, problems := desired.BuildChecked("", files, newSchemaFunc(t, findBinary(t), ""), nil)
-	if got := desired.Brief(problems).Whole; !strings.Contains(got, `did you mean "subnets"`) || strings.Count(fmt.Sprint(problems), "expected a string") != 1 {
+	if got := desired.SummarizeProblems(problems).Whole; !strings.Contains(got, `did you mean "subnets"`) || strings.Count(fmt.Sprint(problems), "expected a string") != 1 {
 		t.Errorf("%q stands for %v", got, problems)
 	}
 }

@@ -74,7 +74,7 @@ func (c *checker) checkMap(v *value, s *schema, path string) any {
 	}
 	entries := map[string]any{}
 	for _, f := range v.fields {
-		at := Join(path, f.key)
+		at := JoinYAMLPath(path, f.key)
 		c.positions[at] = Position{c.file, f.line, f.column}
 		if got := c.checkValue(f.value, s.mapValue, at); got != nil {
 			entries[f.key] = got
@@ -90,7 +90,7 @@ func (c *checker) checkObject(v *value, s *schema, path string) any {
 	}
 	object := map[string]any{}
 	for _, f := range v.fields {
-		at := Join(path, f.key)
+		at := JoinYAMLPath(path, f.key)
 		known, ok := s.fields[f.key]
 		if !ok && s.open {
 			known = untypedSchema.mapValue
@@ -127,7 +127,7 @@ func (c *checker) reportUnknownField(f field, s *schema, path string) {
 		remedy = "remove it"
 	}
 	if len(c.problems) < maxSuggestions {
-		if name, ok := Nearest(f.key, maps.Keys(s.fields)); ok {
+		if name, ok := SuggestName(f.key, maps.Keys(s.fields)); ok {
 			severity = Error
 			remedy = fmt.Sprintf("did you mean %q?", name)
 		}
@@ -164,8 +164,8 @@ func truncate(s string) string {
 
 var plainKey = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
-// Join appends a key to a YAML path. A key with special characters, such as dots or slashes, is written as ["key"].
-func Join(path, key string) string {
+// JoinYAMLPath appends a key to a YAML path. A key with special characters, such as dots or slashes, is written as ["key"].
+func JoinYAMLPath(path, key string) string {
 	key = truncate(key)
 	switch {
 	case !plainKey.MatchString(key):

@@ -149,7 +149,7 @@ func (d *decoder) checkForeignDocument(v, version, kind *value) bool {
 		// Some JSON decoders ignore case, and would see another type than the one that was checked.
 		isTypeKey := strings.EqualFold(f.key, "apiVersion") || strings.EqualFold(f.key, "kind")
 		if isTypeKey && f.value != version && f.value != kind {
-			d.errorf(f.value, Join("", f.key), "%q differs from apiVersion or kind only in case; remove it", f.key)
+			d.errorf(f.value, JoinYAMLPath("", f.key), "%q differs from apiVersion or kind only in case; remove it", f.key)
 			return false
 		}
 	}
@@ -184,7 +184,7 @@ func (d *decoder) checkKind(v *value) bool {
 		return true
 	}
 	known := strings.Join(slices.Sorted(maps.Keys(names)), ", ")
-	if name, ok := Nearest(v.text, maps.Keys(names)); ok {
+	if name, ok := SuggestName(v.text, maps.Keys(names)); ok {
 		d.errorf(v, "kind", "unknown kind %q; did you mean %q?", truncate(v.text), name)
 	} else {
 		d.errorf(v, "kind", "unknown kind %q; cluster files hold the kinds %s", truncate(v.text), known)

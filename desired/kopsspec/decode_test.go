@@ -154,11 +154,11 @@ func TestWhatKopsNamesOtherwiseIsFound(t *testing.T) {
 		"spec.kubelet.cloudProvider":                  "spec.kubelet.cloudProvider",
 		"status.conditions[0]":                        "status.conditions[0]",
 	} {
-		if got := c.Source.Find(kops); got != want {
+		if got := c.Source.TranslateKopsPath(kops); got != want {
 			t.Errorf("%s is %s, want %s", kops, got, want)
 		}
 	}
-	if got := c.Source.Quoted(`there is no "zone" for "us-east-1b"`); got != "spec.subnets[0].zone" {
+	if got := c.Source.FindQuotedPath(`there is no "zone" for "us-east-1b"`); got != "spec.subnets[0].zone" {
 		t.Errorf("the value that is quoted is at %s", got)
 	}
 }

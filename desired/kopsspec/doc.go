@@ -4,5 +4,5 @@
 // what its author reviewed. The structs have only the fields that Quorate reads; a [Schema] has the fields that one version of
 // kops knows. The package knows nothing about AWS.
 //
-// [Strict] reads Quorate's own YAML files with the same decoder.
+// [DecodeStrict] reads Quorate's own YAML files with the same decoder.
 package kopsspec

@@ -22,8 +22,8 @@ func (g InstanceGroup) Cluster() string { return g.Metadata.Labels[ClusterLabel]
 // Role returns the group's role, or "" if spec.role is not a known role.
 func (g InstanceGroup) Role() Role { return roleSpellings[g.Spec.Role] }
 
-// Karpenter reports whether Karpenter manages the group. Such a group has no launch template and no Auto Scaling group.
-func (g InstanceGroup) Karpenter() bool { return g.Spec.Manager == "Karpenter" }
+// UsesKarpenter reports whether Karpenter manages the group. Such a group has no launch template and no Auto Scaling group.
+func (g InstanceGroup) UsesKarpenter() bool { return g.Spec.Manager == "Karpenter" }
 
 // InstanceGroupSpec has the fields of an InstanceGroup's spec that Quorate reads. kops's defaults are not applied. Volume sizes
 // are in GiB.

@@ -18,7 +18,7 @@ func TestNearestName(t *testing.T) {
 		"x":                "",
 		"availabilityZone": "",
 	} {
-		got, ok := Nearest(name, slices.Values(known))
+		got, ok := SuggestName(name, slices.Values(known))
 		if got != want || ok != (want != "") {
 			t.Errorf("Nearest(%q) = %q, want %q", name, got, want)
 		}

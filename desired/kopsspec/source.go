@@ -64,9 +64,9 @@ func (s Source) Problem(severity Severity, path, message string) Problem {
 // and spells some fields differently than v1alpha2.
 var pathNormalizer = strings.NewReplacer("spec.", "", "networking.", "", "cloudprovider.aws.", "", "cloudconfig.", "", "objectmeta", "metadata", "aws", "", ".", "", "[", "", "]", "", `"`, "")
 
-// Find translates a field path from an error of kops to the YAML path in this document. It translates the longest prefix that
+// TranslateKopsPath translates a field path from an error of kops to the YAML path in this document. It translates the longest prefix that
 // the document has, and keeps the rest unchanged.
-func (s Source) Find(path string) string {
+func (s Source) TranslateKopsPath(path string) string {
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
 		name := pathNormalizer.Replace(strings.ToLower(path[:end]))
 		for _, known := range slices.Sorted(maps.Keys(s.positions)) {
@@ -80,9 +80,9 @@ func (s Source) Find(path string) string {
 
 var quotedText = regexp.MustCompile(`"([^"]+)"`)
 
-// Quoted returns the YAML path of the first value of the document that a message mentions in double quotes, or "" if there is
+// FindQuotedPath returns the YAML path of the first value of the document that a message mentions in double quotes, or "" if there is
 // none. If the value occurs several times, it returns the earliest occurrence.
-func (s Source) Quoted(message string) string {
+func (s Source) FindQuotedPath(message string) string {
 	for _, match := range quotedText.FindAllStringSubmatch(message, -1) {
 		paths := slices.Collect(maps.Keys(s.scalars))
 		if paths = slices.DeleteFunc(paths, func(path string) bool { return s.scalars[path].text != match[1] }); len(paths) > 0 {

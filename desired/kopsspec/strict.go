@@ -9,14 +9,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxStrictValues limits the number of values in a file for [Strict]. It also bounds the time, because the YAML library
+// maxStrictValues limits the number of values in a file for [DecodeStrict]. It also bounds the time, because the YAML library
 // compares every pair of keys in a mapping.
 const maxStrictValues = 20_000
 
-// Strict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. It makes the same checks as
+// DecodeStrict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. It makes the same checks as
 // [Decode], but every unknown field is an error, and so is a second document. If section is not empty, only that top-level key
 // is checked, and [Source.Has] reports whether the file has it.
-func Strict(file string, data []byte, section string, into any) (Source, []Problem) {
+func DecodeStrict(file string, data []byte, section string, into any) (Source, []Problem) {
 	c := newChecker(file)
 	c.strict = true
 	node, problems := parseSingleDocument(c.Source, data)
@@ -45,7 +45,7 @@ func Strict(file string, data []byte, section string, into any) (Source, []Probl
 	return c.Source, nil
 }
 
-// A Report collects the problems of a file that [Strict] has decoded.
+// A Report collects the problems of a file that [DecodeStrict] has decoded.
 type Report struct {
 	Source
 	Problems []Problem
@@ -56,8 +56,8 @@ func (r *Report) Errorf(path, format string, args ...any) {
 	r.Problems = append(r.Problems, r.Problem(Error, path, fmt.Sprintf(format, args...)))
 }
 
-// Expect adds an error if apiVersion is not quorate.dev/v1, and another if kind is not the wanted one.
-func (r *Report) Expect(wanted, apiVersion, kind string) {
+// ExpectKind adds an error if apiVersion is not quorate.dev/v1, and another if kind is not the wanted one.
+func (r *Report) ExpectKind(wanted, apiVersion, kind string) {
 	const version = "quorate.dev/v1"
 	if apiVersion != version {
 		r.Errorf("apiVersion", "%q is not read; write apiVersion: %s", apiVersion, version)

@@ -19,7 +19,7 @@ type settings struct {
 // read is what an author is told.
 func read(text string) (settings, string) {
 	var s settings
-	_, problems := Strict("f.yaml", []byte(text), "", &s)
+	_, problems := DecodeStrict("f.yaml", []byte(text), "", &s)
 	var told []string
 	for _, p := range problems {
 		told = append(told, p.String())
@@ -66,7 +66,7 @@ func TestASectionIsCheckedAloneAndKnowsItsLines(t *testing.T) {
 		"other: 1\n":            {false, "", 1},
 	} {
 		var s settings
-		d, problems := Strict("f.yaml", []byte(text), "name", &s)
+		d, problems := DecodeStrict("f.yaml", []byte(text), "name", &s)
 		if len(problems) > 0 || d.Has("name") != want.has || s.Name != want.name || d.TextLine("name") != want.line {
 			t.Errorf("%q: there: %t, %q on line %d, %v", text, d.Has("name"), s.Name, d.TextLine("name"), problems)
 		}
@@ -137,7 +137,7 @@ func FuzzStrict(f *testing.F) {
 	f.Add("a: &a [*a]\nb: {<<: *a}\n", "a[0][0]")
 	f.Add("? [a]\n: 1\n---\n", "..[")
 	f.Fuzz(func(t *testing.T, text, path string) {
-		d, problems := Strict("f.yaml", []byte(text), "", &settings{})
+		d, problems := DecodeStrict("f.yaml", []byte(text), "", &settings{})
 		problems = append(problems, d.Problem(Error, path, "x"))
 		for _, p := range problems {
 			if p.Line < 1 || p.Column < 1 || p.Severity != Error || p.Message == "" {

@@ -227,7 +227,7 @@ func (p *proxy) describeNetworkInterfaces(url.Values) xmlText {
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
 	spec := parseObject(cluster.String()).mapField("spec")
-	id := cmp.Or(p.HostedZone.ID, topology.UnknownZone)
+	id := cmp.Or(p.HostedZone.ID, topology.ZoneIDPlaceholder)
 	// kops resolves the zone's NS records, and reaches real DNS if there is no sandbox. The top-level domain has NS records.
 	name := strings.TrimPrefix(path.Ext(cluster.name()), ".")
 	if given := strings.TrimSuffix(spec.stringField("dnsZone"), "."); strings.Contains(given, ".") {

@@ -26,16 +26,16 @@ const (
 	maxChecksumBytes = 4 << 10
 )
 
-// Published is the URL path below which a simulated region mirrors published files, as HOST/PATH. `quorate sim` uses it to work
+// PublishedPathPrefix is the URL path below which a simulated region mirrors published files, as HOST/PATH. `quorate sim` uses it to work
 // offline.
-const Published = "/_published/"
+const PublishedPathPrefix = "/_published/"
 
 var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 
-// Checksums returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and Kubernetes and
+// NewChecksumFetcher returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and Kubernetes and
 // extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If region is the endpoint of a simulated
 // region, its mirror is tried first.
-func Checksums(region string, extraHosts ...string) Fetch {
+func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
 	client := http.Client{Timeout: fetchTimeout}
 	return func(ctx context.Context, address string) (string, error) {
@@ -43,8 +43,8 @@ func Checksums(region string, extraHosts ...string) Fetch {
 		if err != nil || !slices.Contains(allowed, u.Host) || !strings.Contains(u.Path, ".sha256") {
 			return "", fmt.Errorf("kops wants %s, and this service fetches checksums only from %s; QUORATE_CHECKSUM_HOSTS allows others", address, strings.Join(allowed, ", "))
 		}
-		if region != "" && !strings.HasPrefix(u.Path, Published) {
-			text, err := httpGet(ctx, client, strings.TrimRight(region, "/")+Published+u.Host+u.Path)
+		if region != "" && !strings.HasPrefix(u.Path, PublishedPathPrefix) {
+			text, err := httpGet(ctx, client, strings.TrimRight(region, "/")+PublishedPathPrefix+u.Host+u.Path)
 			if err == nil && checksumPattern.MatchString(text) {
 				return text, nil
 			}

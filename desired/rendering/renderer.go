@@ -282,7 +282,7 @@ const featureFlagsVariable = "KOPS_FEATURE_FLAGS"
 
 func isSet(s string) bool { return s != "" }
 
-// Newer returns the newer of two kops versions. An invalid or empty version counts as the oldest.
-func Newer(a, b string) string {
+// NewerVersion returns the newer of two kops versions. An invalid or empty version counts as the oldest.
+func NewerVersion(a, b string) string {
 	return slices.MaxFunc([]string{a, b}, func(a, b string) int { return semver.Compare("v"+a, "v"+b) })
 }

@@ -203,7 +203,7 @@ func TestARegionOfItsOwnIsAskedForChecksumsFirst(t *testing.T) {
 		_, _ = io.WriteString(w, "<Error>this is no bucket</Error>")
 	}))
 	t.Cleanup(region.Close)
-	fetch := rendering.Checksums(region.URL)
+	fetch := rendering.NewChecksumFetcher(region.URL)
 	text, err := fetch(t.Context(), "https://artifacts.k8s.io/binaries/kops/1.36.2/linux/amd64/nodeup.sha256")
 	if text != sum || err != nil {
 		t.Errorf("%q, %v", text, err)

@@ -98,5 +98,5 @@ type Image struct {
 	RootDevice   string `json:"rootDevice"`
 }
 
-// UsualDevice is the root device of most images.
-const UsualDevice = "/dev/xvda"
+// DefaultRootDevice is the root device of most images.
+const DefaultRootDevice = "/dev/xvda"

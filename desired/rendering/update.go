@@ -67,7 +67,7 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 		}
 	}
 	if _, exists := r.Store[topology.CiliumPassword]; exists || r.Sketch {
-		in.Files[topology.CiliumPassword] = formatSecret(topology.IPsecStandIn)
+		in.Files[topology.CiliumPassword] = formatSecret(topology.IPsecPlaceholder)
 	}
 	if _, exists := r.Store[topology.EncryptionConfig]; exists || r.Sketch {
 		in.Files[topology.EncryptionConfig] = formatSecret(secretPlaceholder)
@@ -98,7 +98,7 @@ func (j *job) usedImages() map[string]Image {
 
 // placeholderImage returns an image whose AMI ID is derived from its name. A name that is an AMI ID is kept.
 func placeholderImage(name, architecture string) Image {
-	image := Image{ID: "ami-" + hashOf(name)[:17], Architecture: architecture, RootDevice: UsualDevice}
+	image := Image{ID: "ami-" + hashOf(name)[:17], Architecture: architecture, RootDevice: DefaultRootDevice}
 	if strings.HasPrefix(name, "ami-") {
 		image.ID = name
 	}

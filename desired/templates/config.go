@@ -75,7 +75,7 @@ const maxReferences = 100
 func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	in := &Input{Config: config.Path}
 	var doc configDocument
-	source, problems := kopsspec.Strict(config.Path, config.Data, "", &doc)
+	source, problems := kopsspec.DecodeStrict(config.Path, config.Data, "", &doc)
 	if match := clusterLine.FindSubmatch(config.Data); match != nil && problems != nil {
 		doc.Cluster = string(match[1])
 	}
@@ -88,7 +88,7 @@ func ParseConfig(config File) (*Input, []Reference, []kopsspec.Problem) {
 	in.KopsVersion = doc.KopsVersion
 	in.AllowMissing = doc.FailOnMissing != nil && !*doc.FailOnMissing
 	r := kopsspec.Report{Source: source}
-	r.Expect("Template", doc.APIVersion, doc.Kind)
+	r.ExpectKind("Template", doc.APIVersion, doc.Kind)
 	if in.Cluster == "" {
 		r.Errorf("cluster", "write the DNS name of the cluster, as in cluster: dev.example.com")
 	}

@@ -73,7 +73,7 @@ func listRegions(ctx context.Context, from string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Sorted(slices.Values(awsapi.Texts(out.Regions, func(r types.Region) *string { return r.RegionName }))), nil
+	return slices.Sorted(slices.Values(awsapi.MapToStrings(out.Regions, func(r types.Region) *string { return r.RegionName }))), nil
 }
 
 // listOfferedTypes returns the instance types that can be launched in the region, by name. DescribeInstanceTypes alone also
@@ -83,14 +83,14 @@ func listOfferedTypes(ctx context.Context, region string) (map[string]instancety
 	if err != nil {
 		return nil, err
 	}
-	offered, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypeOfferingsPaginator(c.EC2, &ec2.DescribeInstanceTypeOfferingsInput{LocationType: types.LocationTypeRegion}),
+	offered, err := awsapi.CollectPages(ctx, ec2.NewDescribeInstanceTypeOfferingsPaginator(c.EC2, &ec2.DescribeInstanceTypeOfferingsInput{LocationType: types.LocationTypeRegion}),
 		func(p *ec2.DescribeInstanceTypeOfferingsOutput) []types.InstanceTypeOffering {
 			return p.InstanceTypeOfferings
 		})
 	if err != nil {
 		return nil, err
 	}
-	described, err := awsapi.All(ctx, ec2.NewDescribeInstanceTypesPaginator(c.EC2, &ec2.DescribeInstanceTypesInput{}),
+	described, err := awsapi.CollectPages(ctx, ec2.NewDescribeInstanceTypesPaginator(c.EC2, &ec2.DescribeInstanceTypesInput{}),
 		func(p *ec2.DescribeInstanceTypesOutput) []types.InstanceTypeInfo { return p.InstanceTypes })
 	found := map[string]instancetype.Type{}
 	for _, info := range described {

@@ -103,7 +103,7 @@ var mayRead = map[string]string{
 	"cmd/quorate/check.go":                   "it does not print the same line twice",
 	"internal/awsapi/errors.go":              "it classifies AWS's errors",
 	"internal/awsapi/explain.go":             "it renders AWS's errors",
-	"preflight/launches.go":                  "EC2 names what it refused only in its message",
+	"apply/preflight/launches.go":            "EC2 names what it refused only in its message",
 	"desired/rendering/proxy.go":             "kops reports a missing checksum as text",
 	"sync/hosts/host/gitlabstatus.go":        "it posts a pending status again only if its text has changed",
 	"sync/publisher.go":                      "it does not write \"halted\" twice",

@@ -14,7 +14,7 @@ import (
 )
 
 // callers are the packages that call AWS. Fetching list prices is left out: any credentials will do for that.
-var callers = []string{"actual", "actual/history", "actual/inventory", "actual/vitals", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "preflight"}
+var callers = []string{"actual", "actual/history", "actual/inventory", "actual/vitals", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "apply/preflight"}
 
 // implied are what AWS asks for besides the actions of the calls: an Auto Scaling group starts instances in the name of
 // who made it, the first one of an account, like the first load balancer, makes a role of AWS's own, and EC2 uses keys

@@ -194,7 +194,7 @@ func saysDryRun(lit *ast.CompositeLit) bool {
 
 func TestThePreflightOnlyMakesDryRuns(t *testing.T) {
 	all := 0
-	for name, file := range sources(t, "preflight") {
+	for name, file := range sources(t, "apply/preflight") {
 		dry, found := wet(file)
 		all += dry
 		for _, what := range found {

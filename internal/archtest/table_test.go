@@ -36,31 +36,31 @@ var table = map[string]row{
 	"actual/inventory": {[]string{"condition", "internal/awsapi", "topology"}, "it says that something has changed, and no plan can be made from it"},
 	"actual/vitals":    {[]string{"internal/awsapi", "topology"}, "it reads what no plan asks for, so no plan can come to depend on it"},
 
-	"diff":   {[]string{"condition", "internal/printable", "topology"}, pureStage},
-	"render": {[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
-	"preflight": {
+	"diff":        {[]string{"condition", "internal/printable", "topology"}, pureStage},
+	"diff/render": {[]string{"condition", "diff", "internal/confirm", "internal/prices", "internal/printable", "topology"}, "it shows a plan and must not be able to change or run one"},
+	"apply/preflight": {
 		[]string{"actual", "condition", "desired/instancetype", "internal/awsapi", "internal/launchtemplate", "internal/printable", "topology"},
 		"it asks AWS about what would be made, in the words of the topology; AWS's list of types is data",
 	},
 
 	"apply":                       {[]string{"apply/controlplane", "apply/controlplane/repair", "internal/kube", "apply/monitor", "apply/operation/...", "apply/order", "apply/resource", "apply/scope", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "topology"}, "it orders the operations, and makes no call itself"},
 	"apply/scope":                 {[]string{"actual/health", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/repair", "apply/creation", "apply/disruption", "apply/monitor", "apply/node", "apply/order", "apply/resource", "apply/restore", "apply/step", "apply/validation", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/keysample", "topology"}, "it holds what operations share, and knows none of them"},
-	"apply/step":                  {[]string{"internal/kube", "apply/controlplane", "apply/controlplane/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
+	"apply/step":                  {[]string{"internal/kube", "apply/controlplane", "apply/quorum", "apply/order", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it runs steps without knowing what they do"},
 	"apply/monitor":               {[]string{"apply/controlplane/repair", "apply/validation", "condition", "internal/awsapi", "internal/kube", "topology"}, "it does the I/O of apply/validation, and changes nothing of the cluster"},
 	"apply/node":                  {[]string{"apply/controlplane", "apply/disruption", "internal/kube", "apply/monitor", "apply/pace", "apply/resource", "apply/validation", "condition", "diff", "internal/awsapi", "topology"}, "it removes nodes for any operation, and knows none of them"},
 	"apply/resource":              {[]string{"apply/controlplane", "apply/controlplane/repair", "apply/creation", "apply/order", "condition", "diff", "internal/awsapi", "internal/kopskeys", "internal/launchtemplate", "internal/printable", "topology"}, "it makes AWS calls, and decides nothing. Of the keysets that it writes it publishes the half that is no secret"},
 	"apply/operation/teardown":    {[]string{"apply/disruption", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
-	"apply/operation/restore":     {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/disruption", "apply/order", "apply/restore", "apply/scope", "apply/step", "condition", "diff", "internal/confirm", "internal/printable", "topology"}, anOperation},
+	"apply/operation/restore":     {[]string{"apply/controlplane", "apply/quorum", "apply/disruption", "apply/order", "apply/restore", "apply/scope", "apply/step", "condition", "diff", "internal/confirm", "internal/printable", "topology"}, anOperation},
 	"apply/operation/stop":        {[]string{"apply/disruption", "apply/node", "apply/order", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
 	"apply/operation/repair":      {[]string{"apply/controlplane", "apply/controlplane/repair", "internal/kube", "apply/scope", "apply/step", "condition", "topology"}, anOperation},
-	"apply/operation/member":      {[]string{"apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
+	"apply/operation/member":      {[]string{"apply/controlplane", "apply/quorum", "apply/controlplane/repair", "apply/disruption", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "topology"}, anOperation},
 	"apply/operation/maintenance": {[]string{"apply/scope", "apply/step"}, anOperation},
 	"apply/operation/rollout":     {[]string{"apply/controlplane/repair", "apply/disruption", "internal/kube", "apply/order", "apply/resource", "apply/scope", "apply/step", "condition", "diff", "internal/awsapi", "topology"}, anOperation},
 	"apply/controlplane": {
 		[]string{"actual/health", "apply/controlplane/...", "apply/disruption", "internal/kube", "apply/order", "condition", "diff", "internal/awsapi", "internal/confirm", "internal/printable", "topology"},
 		"it guards quorum and can be read alone: of the plan it knows what is replaced, of Kubernetes the nodes, and of AWS how long a permit is valid",
 	},
-	"apply/controlplane/etcdclient": {[]string{"internal/printable", "apply/controlplane/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
+	"apply/controlplane/etcdclient": {[]string{"internal/printable", "apply/quorum", "condition", "internal/keysample"}, "it observes, in the words of the gate, and decides nothing"},
 	"internal/kube":                 {[]string{"condition", "internal/printable", "topology"}, "it knows Kubernetes and no AWS: which instance a node is, is all that they share"},
 	"apply/disruption":              {[]string{"condition", "diff", "internal/awsapi", "topology"}, "it classifies changes and issues permits; the checks behind a permit are its callers'"},
 	"apply/order":                   {[]string{"apply/disruption", "diff", "internal/printable", "topology"}, pureStage},
@@ -70,16 +70,16 @@ var table = map[string]row{
 	"apply/pace":                    {[]string{"condition", "topology"}, pureStage},
 	"apply/controlplane/repair":     {[]string{"condition", "internal/printable", "topology"}, pureStage},
 	"apply/controlplane/rollout":    {[]string{"condition"}, pureStage},
-	"apply/controlplane/quorum":     {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
+	"apply/quorum":                  {[]string{"condition"}, "the one door that matters is small enough to be checked exhaustively, and stays so"},
 
 	"sync": {
-		[]string{"actual/health", "render", "actual/inventory", "apply", "sync/checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices", "internal/printable", "sync/...", "topology"},
+		[]string{"actual/health", "diff/render", "actual/inventory", "apply", "sync/checkup", "condition", "desired", "desired/kopsbin", "desired/templates", "internal/awsapi", "internal/batch", "internal/durable", "internal/etcdbackup", "internal/prices", "internal/printable", "sync/...", "topology"},
 		"it builds the service from its parts; AWS, etcd and Kubernetes are reached through sync/access",
 	},
 	"sync/access": {
 		[]string{
-			"sync/leader", "sync/status", "actual/...", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "internal/kube", "apply/validation", "sync/checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/durable",
-			"internal/awsapi", "internal/etcdbackup", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/printable", "preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
+			"sync/leader", "sync/status", "actual/...", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/quorum", "internal/kube", "apply/validation", "sync/checkup", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/kopsfields", "desired/kopsspec", "desired/rendering", "desired/templates", "internal/durable",
+			"internal/awsapi", "internal/etcdbackup", "internal/keysample", "internal/kopskeys", "internal/kopsstore", "internal/printable", "apply/preflight", "sync/approval/rules", "sync/queue", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it connects the stages to the outside world, and knows nothing of Git",
 	},
@@ -95,8 +95,8 @@ var table = map[string]row{
 
 	"sync/reconcile": {
 		[]string{
-			"actual/health", "sync/status", "actual", "actual/inventory", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "internal/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
-			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "preflight", "render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
+			"actual/health", "sync/status", "actual", "actual/inventory", "apply", "apply/controlplane", "apply/quorum", "apply/controlplane/repair", "apply/creation", "apply/disruption", "internal/kube", "apply/order", "apply/restore", "apply/validation", "condition", "desired", "desired/channel", "desired/kopsbin", "desired/rendering", "diff", "internal/confirm", "internal/prices", "internal/printable",
+			"internal/awsapi", "internal/durable", "internal/etcdbackup", "internal/kopsstore", "internal/zoneloss", "apply/preflight", "diff/render", "sync/approval/...", "sync/hosts/commitstatus", "sync/reconcile/...", "sync/state", "topology",
 		},
 		"it joins the stages; the wiring of AWS is handed in, so that a reconcile runs against anything",
 	},
@@ -132,12 +132,12 @@ var table = map[string]row{
 		"it knows how far a change has come and who agreed to it; what a reconcile is stays unknown to it",
 	},
 
-	"sync/status": {[]string{"actual", "actual/health", "apply", "apply/controlplane", "apply/controlplane/quorum", "apply/controlplane/rollout", "condition", "desired", "diff", "internal/printable", "internal/zoneloss", "render", "topology"}, "it classifies the facts of a reconcile once, so that no output has to"},
+	"sync/status": {[]string{"actual", "actual/health", "apply", "apply/controlplane", "apply/quorum", "apply/controlplane/rollout", "condition", "desired", "diff", "internal/printable", "internal/zoneloss", "diff/render", "topology"}, "it classifies the facts of a reconcile once, so that no output has to"},
 
 	"sync/view/statustext": {[]string{"actual/health", "condition", "internal/printable", "sync/hosts/commitstatus", "sync/status"}, aView},
 	"sync/view/audit":      {[]string{"internal/batch", "internal/printable", "sync/state"}, "it writes down what it is told; what it needs of a repository is an interface beside it"},
 	"sync/view/rollouts": {
-		[]string{"condition", "diff", "internal/printable", "render", "sync/state", "sync/status"},
+		[]string{"condition", "diff", "internal/printable", "diff/render", "sync/state", "sync/status"},
 		"it summarizes statuses into rollout records, and knows none of the places where those are shown",
 	},
 	"sync/view/metrics": {
@@ -150,18 +150,18 @@ var table = map[string]row{
 	},
 	"sync/review": {
 		[]string{
-			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "internal/printable", "render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
+			"apply", "condition", "desired", "desired/kopsbin", "desired/kopsspec", "desired/templates", "diff", "internal/printable", "diff/render", "sync/approval", "sync/approval/rules", "sync/git/gitrepo", "sync/git/manifests",
 			"sync/hosts/...", "sync/reconcile", "sync/schedule", "sync/state", "sync/view/rollouts", "topology",
 		},
 		"it joins what a plan is with what a Git host is; observing AWS is handed in, and cannot change anything",
 	},
 	"sync/view/web": {
-		[]string{"actual/health", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "render", "sync/git/manifests", "sync/hosts/commitstatus", "sync/state", "sync/status", "sync/view/audit", "sync/view/rollouts"},
+		[]string{"actual/health", "condition", "diff", "internal/durable", "internal/printable", "internal/zoneloss", "diff/render", "sync/git/manifests", "sync/hosts/commitstatus", "sync/state", "sync/status", "sync/view/audit", "sync/view/rollouts"},
 		"it shows statuses and the plans of pull requests, and asks AWS nothing however many browsers watch",
 	},
 
 	"sync/checkup": {
-		[]string{"actual", "actual/health", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/controlplane/quorum", "apply/controlplane/repair", "apply/order", "condition", "desired", "diff", "internal/kube", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "sync/status", "sync/view/statustext", "topology"},
+		[]string{"actual", "actual/health", "actual/vitals", "apply", "apply/controlplane", "apply/controlplane/etcdclient", "apply/quorum", "apply/controlplane/repair", "apply/order", "condition", "desired", "diff", "internal/kube", "internal/printable", "internal/zoneloss", "sync/reconcile", "sync/reconcile/backups", "sync/status", "sync/view/statustext", "topology"},
 		"it judges facts of all stages in one place; who asks for them is handed in",
 	},
 	"internal/awsapi":    {[]string{"condition", "internal/printable"}, "it knows AWS and no kind"},
@@ -245,7 +245,7 @@ var table = map[string]row{
 	},
 	"sim/demo": {
 		[]string{
-			"apply/...", "desired/...", "diff", "render", "sync/...", "topology",
+			"apply/...", "desired/...", "diff", "diff/render", "sync/...", "topology",
 			"internal/awsapi", "sim/awssim", "sim/kopsnode", "sim/simnet", "internal/permissions", "internal/printable",
 		},
 		"it tells the whole story, but only the story: the product does not know it",
@@ -258,7 +258,7 @@ var table = map[string]row{
 
 	"cmd/quorate": {
 		[]string{
-			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "internal/confirm", "render", "sync/...", "topology",
+			"actual/vitals", "apply/...", "sync/checkup", "condition", "desired/...", "diff", "internal/confirm", "diff/render", "sync/...", "topology",
 			"internal/awsapi", "internal/cli", "internal/kopskeys", "internal/kopsstore", "internal/permissions", "internal/prices", "internal/printable",
 		},
 		"it has flags, output and exit codes, and nobody imports it",
@@ -273,7 +273,7 @@ var outsiders = []struct {
 }{
 	{
 		"github.com/aws/",
-		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "hack/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "hack/prices", "preflight"},
+		[]string{"actual/...", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "sim/awssim/...", "sim/chaos", "sim/demo", "hack/instancetypes", "internal/kopsstore", "internal/launchtemplate", "sim/kopstest", "hack/prices", "apply/preflight"},
 		"AWS types stay at the edges: in between, everything is a topology value",
 	},
 	{
@@ -319,4 +319,4 @@ var outsiders = []struct {
 }
 
 // pure packages import nothing but the standard library, whoever wrote it.
-var pure = []string{"apply/controlplane/quorum", "condition", "topology"}
+var pure = []string{"apply/quorum", "condition", "topology"}

@@ -18,16 +18,16 @@ import (
 
 func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 	s := open(t, anything)
-	var heard []awsapi.Answer
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxBackoff: time.Millisecond, OnAnswer: func(a awsapi.Answer) { heard = append(heard, a) }})
+	var heard []awsapi.RequestOutcome
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxBackoff: time.Millisecond, OnAnswer: func(a awsapi.RequestOutcome) { heard = append(heard, a) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.SetIntercept(awssim.NthMutating(1, awssim.Throttle))
-	if _, err := clients.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")}); !awsapi.NotFound(err) {
+	if _, err := clients.EC2.DeleteVpc(t.Context(), &ec2.DeleteVpcInput{VpcId: aws.String("vpc-1")}); !awsapi.IsNotFound(err) {
 		t.Fatal(err)
 	}
-	want := []awsapi.Answer{{Service: "EC2", Operation: "DeleteVpc", Throttled: true}, {Service: "EC2", Operation: "DeleteVpc"}}
+	want := []awsapi.RequestOutcome{{Service: "EC2", Operation: "DeleteVpc", Throttled: true}, {Service: "EC2", Operation: "DeleteVpc"}}
 	if d := cmp.Diff(want, heard); d != "" {
 		t.Errorf("heard (-want +got):\n%s", d)
 	}
@@ -35,7 +35,7 @@ func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 
 func TestABugInOneOfSeveralQuestionsIsAFailureThatNamesItsPlace(t *testing.T) {
 	var none []int
-	err := awsapi.Together(func() error { return nil }, func() error { return fmt.Errorf("%d", none[len(t.Name())]) })
+	err := awsapi.RunConcurrently(func() error { return nil }, func() error { return fmt.Errorf("%d", none[len(t.Name())]) })
 	failure, is := errors.AsType[*condition.FailureError](err)
 	if !is || failure.Reason.Code != condition.ReconcileCrashed || !strings.Contains(err.Error(), "answer_test.go:") {
 		t.Errorf("got %v", err)

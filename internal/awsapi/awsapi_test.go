@@ -90,7 +90,7 @@ func TestALostAnswerIsNeverSentAgain(t *testing.T) {
 			s := open(t, anything)
 			s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", fate))
 			err := s.createVPC(t.Context())
-			if !awsapi.LostAnswer(err) {
+			if !awsapi.IsLostResponse(err) {
 				t.Errorf("CreateVpc: %v", err)
 			}
 			if n := s.calls.ByOperation()["CreateVpc"]; n != 1 {
@@ -191,7 +191,7 @@ func TestMissingCredentialsAreSaidToBeThat(t *testing.T) {
 	}
 	s.Clients = clients
 	_, err = s.EC2.DescribeVpcs(t.Context(), &ec2.DescribeVpcsInput{})
-	if !awsapi.BadCredentials(err) || !strings.HasPrefix(awsapi.Explain(err), "no AWS credentials were found: set AWS_PROFILE") {
+	if !awsapi.IsCredentialsError(err) || !strings.HasPrefix(awsapi.Explain(err), "no AWS credentials were found: set AWS_PROFILE") {
 		t.Errorf("DescribeVpcs: %v: %s", err, awsapi.Explain(err))
 	}
 }
@@ -263,18 +263,18 @@ func TestErrorClasses(t *testing.T) {
 	s := open(t, anything)
 	ctx := t.Context()
 	_, err := s.EC2.DescribeVpcs(ctx, &ec2.DescribeVpcsInput{VpcIds: []string{"vpc-0123456789abcdef0"}})
-	if !awsapi.NotFound(err) {
+	if !awsapi.IsNotFound(err) {
 		t.Errorf("an unknown VPC: %v", err)
 	}
 	_, err = s.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String("nobody")})
-	if !awsapi.NotFound(err) {
+	if !awsapi.IsNotFound(err) {
 		t.Errorf("an unknown role: %v", err)
 	}
 	role := &iam.CreateRoleInput{RoleName: aws.String("masters"), AssumeRolePolicyDocument: aws.String(`{"Version":"2012-10-17","Statement":[]}`)}
 	if _, err = s.IAM.CreateRole(ctx, role); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.IAM.CreateRole(ctx, role); !awsapi.AlreadyExists(err) {
+	if _, err = s.IAM.CreateRole(ctx, role); !awsapi.IsAlreadyExists(err) {
 		t.Errorf("a role made twice: %v", err)
 	}
 	if err := s.createVPC(ctx); err != nil {
@@ -288,7 +288,7 @@ func TestErrorClasses(t *testing.T) {
 	if _, err := s.EC2.CreateSubnet(ctx, &ec2.CreateSubnetInput{VpcId: id, CidrBlock: aws.String("172.20.0.0/24")}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: id}); !awsapi.Busy(err) {
+	if _, err = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: id}); !awsapi.IsResourceBusy(err) {
 		t.Errorf("a VPC with a subnet: %v", err)
 	}
 }
@@ -309,7 +309,7 @@ func TestOneCodeMeansDifferentThings(t *testing.T) {
 		{"an instance is protected by somebody", said("TerminateInstances", "OperationNotPermitted", "may not be terminated"), false, false},
 		{"an interface belongs to a service yet", said("DeleteSecurityGroup", "OperationNotPermitted", "in use"), true, false},
 	} {
-		if busy, bad := awsapi.Busy(c.err), awsapi.BadCredentials(c.err); busy != c.busy || bad != c.badCredential {
+		if busy, bad := awsapi.IsResourceBusy(c.err), awsapi.IsCredentialsError(c.err); busy != c.busy || bad != c.badCredential {
 			t.Errorf("%s: busy %t, bad credentials %t", c.name, busy, bad)
 		}
 	}
@@ -326,7 +326,7 @@ func TestADenialNamesTheMissingAction(t *testing.T) {
 		{"S3", "HeadObject", "Forbidden", "Forbidden", "s3:GetObject"},
 	} {
 		err := &smithy.OperationError{ServiceID: c.service, OperationName: c.operation, Err: &smithy.GenericAPIError{Code: c.code, Message: c.message}}
-		if action, denied := awsapi.Denied(err); !denied || action != c.action {
+		if action, denied := awsapi.DeniedAction(err); !denied || action != c.action {
 			t.Errorf("%s %s: %q, want %q", c.service, c.operation, action, c.action)
 		}
 	}

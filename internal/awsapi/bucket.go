@@ -16,7 +16,7 @@ import (
 // is us-east-1.
 func BucketRegion(ctx context.Context, api *s3.Client, bucket string) (string, error) {
 	location, err := api.GetBucketLocation(ctx, &s3.GetBucketLocationInput{Bucket: aws.String(bucket)})
-	if _, denied := Denied(err); denied { // only the bucket's owner may call GetBucketLocation from another region
+	if _, denied := DeniedAction(err); denied { // only the bucket's owner may call GetBucketLocation from another region
 		if region := headBucketRegion(ctx, api, bucket); region != "" {
 			return region, nil
 		}
@@ -43,9 +43,9 @@ func headBucketRegion(ctx context.Context, api *s3.Client, bucket string) string
 	return ""
 }
 
-// PublicPolicy takes the results of GetBucketPolicyStatus and reports whether the bucket's policy is public. A bucket without a
+// IsPolicyPublic takes the results of GetBucketPolicyStatus and reports whether the bucket's policy is public. A bucket without a
 // policy is not public, and is not an error.
-func PublicPolicy(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error) {
+func IsPolicyPublic(out *s3.GetBucketPolicyStatusOutput, err error) (bool, error) {
 	if Code(err) == "NoSuchBucketPolicy" {
 		return false, nil
 	}

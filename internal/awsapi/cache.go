@@ -107,9 +107,9 @@ func (a *Attempt) Changed() Changed {
 	return a.changed
 }
 
-// Needs returns the freshness that the reconcile requires. It is higher than the attempt's own if a write was refused, or if an
+// NeededFreshness returns the freshness that the reconcile requires. It is higher than the attempt's own if a write was refused, or if an
 // awaited response has changed.
-func (a *Attempt) Needs() Freshness {
+func (a *Attempt) NeededFreshness() Freshness {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
 	return a.needs
@@ -193,7 +193,7 @@ func useCache(stack *middleware.Stack) error {
 		operation := awsmiddleware.GetOperationName(ctx)
 		switch {
 		case a == nil, isDryRun(in.Parameters), slices.Contains(credentialRefresh, operation):
-		case Mutating(operation):
+		case IsMutating(operation):
 			if put, is := in.Parameters.(*s3.PutObjectInput); is && isStateDocument(put.Key) && ctx.Value(configurationKey{}) != nil {
 				return a.writeThrough(ctx, put, in, next)
 			}
@@ -314,7 +314,7 @@ const maxCachedObject = 4 << 20
 // storable.
 func encodeResponse(output any, err error) (r response, storable bool) {
 	if err != nil {
-		return response{notFound: err}, NotFound(err) || slices.Contains([]string{"NoSuchKey", "NotFound"}, Code(err))
+		return response{notFound: err}, IsNotFound(err) || slices.Contains([]string{"NoSuchKey", "NotFound"}, Code(err))
 	}
 	if object, is := output.(*s3.GetObjectOutput); is {
 		if r.body, storable = bufferBody(object); !storable {

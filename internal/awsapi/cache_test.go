@@ -52,8 +52,8 @@ func TestAChangeNeedsItsFreshness(t *testing.T) {
 			before := s.calls.Total()
 			ctx, attempt := (&awsapi.Cache{}).Begin(t.Context(), freshness)
 			err := c.change(ctx)
-			if made := err == nil || s.calls.Total() > before; made != (freshness >= c.needs) || (attempt.Changed() != awsapi.Changed{}) != made || attempt.Needs() != max(freshness, c.needs) {
-				t.Errorf("%s at freshness %d: made %t, needs %d, error %v", name, freshness, made, attempt.Needs(), err)
+			if made := err == nil || s.calls.Total() > before; made != (freshness >= c.needs) || (attempt.Changed() != awsapi.Changed{}) != made || attempt.NeededFreshness() != max(freshness, c.needs) {
+				t.Errorf("%s at freshness %d: made %t, needs %d, error %v", name, freshness, made, attempt.NeededFreshness(), err)
 			}
 		}
 	}
@@ -78,7 +78,7 @@ func TestAPollNoticesThatAnAwaitedObjectChanged(t *testing.T) {
 				text += string(body)
 			}
 		}
-		return text, attempt.Needs()
+		return text, attempt.NeededFreshness()
 	}
 	put("a")
 	read(awsapi.FreshAll)

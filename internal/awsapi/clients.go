@@ -52,7 +52,7 @@ type Options struct {
 	// Calls, if set, counts the requests.
 	Calls *Calls
 	// OnAnswer, if set, is called after every request, possibly from many goroutines at once.
-	OnAnswer func(Answer)
+	OnAnswer func(RequestOutcome)
 	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6
 	// attempts and 20 s, which rides out the usual throttling of a minute.
 	MaxAttempts int

@@ -2,6 +2,6 @@
 //
 // Start with [Load], which creates the clients of one region and account from the SDK's default credential chain and an
 // optional assumed role. The clients count calls, check a [Guard] before every mutating call, retry where that is safe, and
-// reject incomplete responses. errors.go classifies common errors, such as [NotFound] and [Throttled]. For errors specific to
+// reject incomplete responses. errors.go classifies common errors, such as [IsNotFound] and [IsThrottled]. For errors specific to
 // one operation, callers use [Code].
 package awsapi

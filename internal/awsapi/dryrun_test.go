@@ -49,13 +49,13 @@ func openTapped(t *testing.T) (*site, *wire) {
 func TestADryRunNeedsNoGuardAndChangesNothing(t *testing.T) {
 	s, tap := openTapped(t)
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
-	if !awsapi.DryRunPassed(err) {
+	if !awsapi.IsDryRunSuccess(err) {
 		t.Errorf("CreateVpc: %v", err)
 	}
 	if len(tap.bodies) != 1 || !strings.Contains(tap.bodies[0], "DryRun=true") {
 		t.Errorf("on the wire: %q", tap.bodies)
 	}
-	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.Mutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.vpcs(t) != 0 {
+	if slices.ContainsFunc(slices.Collect(maps.Keys(s.calls.ByOperation())), awsapi.IsMutating) || s.calls.Total() != 1 || s.MutatingCalls() != 0 || s.vpcs(t) != 0 {
 		t.Errorf("calls: %v", s.calls.ByOperation())
 	}
 }
@@ -64,7 +64,7 @@ func TestADeniedDryRunNamesTheAction(t *testing.T) {
 	s, _ := openTapped(t)
 	s.SetIntercept(awssim.OnOperation("ec2", "CreateVpc", awssim.Deny))
 	_, err := s.EC2.CreateVpc(t.Context(), &ec2.CreateVpcInput{CidrBlock: aws.String("172.20.0.0/16"), DryRun: aws.Bool(true)})
-	if action, denied := awsapi.Denied(err); !denied || action != "ec2:CreateVpc" || awsapi.DryRunPassed(err) {
+	if action, denied := awsapi.DeniedAction(err); !denied || action != "ec2:CreateVpc" || awsapi.IsDryRunSuccess(err) {
 		t.Errorf("%v", err)
 	}
 }

@@ -30,8 +30,8 @@ func codeSet(list ...string) map[string]bool {
 	return set
 }
 
-// Throttled reports whether AWS rejected the call because of its rate limits.
-func Throttled(err error) bool {
+// IsThrottled reports whether AWS rejected the call because of its rate limits.
+func IsThrottled(err error) bool {
 	_, ok := retry.DefaultThrottleErrorCodes[Code(err)]
 	return ok
 }
@@ -46,9 +46,9 @@ var notFoundCodes = codeSet("NoSuchEntity", "LoadBalancerNotFound", "TargetGroup
 // ValidationError for almost every error.
 var notFoundMessage = regexp.MustCompile(`not found|No Lifecycle Hook found`)
 
-// NotFound reports whether the error says that a resource does not exist. A new resource may only be invisible so far, because
+// IsNotFound reports whether the error says that a resource does not exist. A new resource may only be invisible so far, because
 // AWS's reads are eventually consistent.
-func NotFound(err error) bool {
+func IsNotFound(err error) bool {
 	code := Code(err)
 	switch {
 	case notFoundCodes[code], strings.HasSuffix(code, ".NotFound"), strings.HasSuffix(code, "NotFoundException"):
@@ -72,8 +72,8 @@ var existsCodes = codeSet("EntityAlreadyExists", "AlreadyExists", "InvalidGroup.
 	"ConflictingDomainExists", "QueueAlreadyExists", "QueueNameExists",
 	"PreconditionFailed") // from S3, for a write with If-None-Match
 
-// AlreadyExists reports whether the resource that a call should create exists already, from an earlier call or another caller.
-func AlreadyExists(err error) bool {
+// IsAlreadyExists reports whether the resource that a call should create exists already, from an earlier call or another caller.
+func IsAlreadyExists(err error) bool {
 	return existsCodes[Code(err)] || isInvalidChangeBatch(err, "but it already exists")
 }
 
@@ -83,7 +83,7 @@ var busyCodes = codeSet("DependencyViolation", "DeleteConflict", "ResourceInUse"
 	"AWS.SimpleQueueService.QueueDeletedRecently", "QueueDeletedRecently", "ConcurrentModificationException",
 	"ConditionalRequestConflict", "OperationAborted")
 
-// busyOverrides has the result of [Busy] for the pairs of operation and error code that deviate from busyCodes.
+// busyOverrides has the result of [IsResourceBusy] for the pairs of operation and error code that deviate from busyCodes.
 var busyOverrides = map[[2]string]bool{
 	// The address still belongs to a NAT gateway, which may be in the middle of its deletion.
 	{"ReleaseAddress", "AuthFailure"}: true,
@@ -91,9 +91,9 @@ var busyOverrides = map[[2]string]bool{
 	{"TerminateInstances", "OperationNotPermitted"}: false,
 }
 
-// Busy reports whether the call conflicts with the current state of a resource: for example, it still has dependents, or
+// IsResourceBusy reports whether the call conflicts with the current state of a resource: for example, it still has dependents, or
 // another change is in progress. Waiting, or another step of the plan, resolves such an error.
-func Busy(err error) bool {
+func IsResourceBusy(err error) bool {
 	if op, ok := errors.AsType[*smithy.OperationError](err); ok {
 		if busy, overridden := busyOverrides[[2]string{op.Operation(), Code(err)}]; overridden {
 			return busy
@@ -106,26 +106,26 @@ func Busy(err error) bool {
 // just created.
 var propagationMessage = regexp.MustCompile(`(?i)invalid IAM instance profile|has no associated IAM roles|when attempting to assume role \S+/aws-service-role/`)
 
-// Propagating reports whether the call failed because a change in IAM has not reached the called service yet. AWS has no error
+// IsIAMPropagating reports whether the call failed because a change in IAM has not reached the called service yet. AWS has no error
 // code for this.
-func Propagating(err error) bool {
+func IsIAMPropagating(err error) bool {
 	code := Code(err)
 	return (code == "InvalidParameterValue" || code == "ValidationError") && propagationMessage.MatchString(err.Error())
 }
 
-// UnknownPrincipal reports whether IAM rejected a trust policy because a principal does not exist, or is not visible yet.
-func UnknownPrincipal(err error) bool {
+// IsUnknownPrincipal reports whether IAM rejected a trust policy because a principal does not exist, or is not visible yet.
+func IsUnknownPrincipal(err error) bool {
 	return Code(err) == "MalformedPolicyDocument" && strings.Contains(err.Error(), "Invalid principal")
 }
 
-// DeniedByOrganizations reports whether a service control policy, rather than the caller's own policy, denied the call.
-func DeniedByOrganizations(err error) bool {
-	_, denied := Denied(err)
+// IsDeniedByOrganizations reports whether a service control policy, rather than the caller's own policy, denied the call.
+func IsDeniedByOrganizations(err error) bool {
+	_, denied := DeniedAction(err)
 	return denied && strings.Contains(err.Error(), "service control policy")
 }
 
-// DryRunPassed reports whether EC2 says that a call with DryRun set would have succeeded.
-func DryRunPassed(err error) bool { return Code(err) == "DryRunOperation" }
+// IsDryRunSuccess reports whether EC2 says that a call with DryRun set would have succeeded.
+func IsDryRunSuccess(err error) bool { return Code(err) == "DryRunOperation" }
 
 var (
 	deniedCodes = []string{"UnauthorizedOperation", "AccessDenied", "AccessDeniedException", "AuthorizationError", "UnauthorizedAccess",
@@ -134,9 +134,9 @@ var (
 	deniedActionPattern = regexp.MustCompile(`to perform: ([a-z0-9-]+:[A-Za-z]+)`)
 )
 
-// Denied reports whether IAM denied the call, and returns the missing action, such as "ec2:CreateVpc". The action comes from
+// DeniedAction reports whether IAM denied the call, and returns the missing action, such as "ec2:CreateVpc". The action comes from
 // AWS's message, and may differ from the called operation. If the message names none, it is the operation's own action.
-func Denied(err error) (action string, denied bool) {
+func DeniedAction(err error) (action string, denied bool) {
 	if !slices.Contains(deniedCodes, Code(err)) {
 		return "", false
 	}
@@ -167,23 +167,23 @@ func iamAction(service, operation string) string {
 	return service + ":" + operation
 }
 
-// Remedy returns advice on how to fix denied IAM actions. It is short enough for a commit status.
-func Remedy(actions ...string) string {
+// AccessDeniedRemedy returns advice on how to fix denied IAM actions. It is short enough for a commit status.
+func AccessDeniedRemedy(actions ...string) string {
 	flag := "--plan"
 	for _, action := range actions {
 		_, operation, _ := strings.Cut(action, ":")
 		switch {
 		case operation == "AssumeRole": // the policies from quorate iam-policy never include it
 			return "check the role's ARN, its trust policy, and that the caller may assume it"
-		case Mutating(operation) || operation == "LookupEvents":
+		case IsMutating(operation) || operation == "LookupEvents":
 			flag = "--apply"
 		}
 	}
 	return "grant what quorate iam-policy " + flag + " prints"
 }
 
-// BadCredentials reports whether AWS rejected the credentials, or the SDK found none.
-func BadCredentials(err error) bool {
+// IsCredentialsError reports whether AWS rejected the credentials, or the SDK found none.
+func IsCredentialsError(err error) bool {
 	if Code(err) == "AuthFailure" { // EC2 also uses this code for resources of another account
 		return !strings.Contains(err.Error(), "to access the specified resource")
 	}
@@ -191,8 +191,8 @@ func BadCredentials(err error) bool {
 		strings.Contains(err.Error(), "failed to refresh cached credentials")
 }
 
-// LostAnswer reports whether err wraps a [LostAnswerError]: the call may have taken effect, and was not retried.
-func LostAnswer(err error) bool {
-	_, ok := errors.AsType[*LostAnswerError](err)
+// IsLostResponse reports whether err wraps a [LostResponseError]: the call may have taken effect, and was not retried.
+func IsLostResponse(err error) bool {
+	_, ok := errors.AsType[*LostResponseError](err)
 	return ok
 }

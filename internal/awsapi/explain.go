@@ -24,7 +24,7 @@ func Reason(err error) condition.Condition {
 	var reasons []rankedReason
 	var deniedActions []string
 	for _, e := range splitJoinedErrors(err) {
-		if action, is := Denied(e); is {
+		if action, is := DeniedAction(e); is {
 			deniedActions = append(deniedActions, action)
 			continue
 		}
@@ -32,14 +32,14 @@ func Reason(err error) condition.Condition {
 	}
 	slices.Sort(deniedActions)
 	if deniedActions = slices.Compact(deniedActions); len(deniedActions) > 0 {
-		reasons = append(reasons, rankedReason{rankDenied, condition.Of(condition.AccessDenied, "actions", strings.Join(deniedActions, ", "), "how", Remedy(deniedActions...))})
+		reasons = append(reasons, rankedReason{rankDenied, condition.Of(condition.AccessDenied, "actions", strings.Join(deniedActions, ", "), "how", AccessDeniedRemedy(deniedActions...))})
 	}
 	slices.SortFunc(reasons, func(a, b rankedReason) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.String(), b.String()))
 	})
 	reasons = slices.CompactFunc(reasons, rankedReason.hasSameCause)
 	if more := len(reasons) - 1; more > 0 {
-		return reasons[0].Suffix(" (" + printable.More(more) + ")")
+		return reasons[0].Suffix(" (" + printable.AndMore(more) + ")")
 	}
 	return reasons[0].Condition
 }
@@ -69,7 +69,7 @@ func (r rankedReason) hasSameCause(other rankedReason) bool {
 
 // explainError returns the ranked explanation of a single call's error.
 func explainError(err error) rankedReason {
-	lost, isLost := errors.AsType[*LostAnswerError](err)
+	lost, isLost := errors.AsType[*LostResponseError](err)
 	sendErr, isSendErr := errors.AsType[*smithyhttp.RequestSendError](err)
 	expired, isExpired := errors.AsType[*ExpiredPermitError](err)
 	missing, isMissing := errors.AsType[*NoPermitError](err)
@@ -85,11 +85,11 @@ func explainError(err error) rankedReason {
 	case isLost:
 		why := explainError(lost.Err)
 		return rankedReason{why.rank, lost.reason(why.String())}
-	case BadCredentials(err) && Code(err) == "":
+	case IsCredentialsError(err) && Code(err) == "":
 		return rankedReason{rankCredentials, explainMissingCredentials(err)}
-	case BadCredentials(err):
+	case IsCredentialsError(err):
 		return rankedReason{rankCredentials, condition.Of(condition.CredentialsRefused, "why", errorMessage(err))}
-	case Throttled(err):
+	case IsThrottled(err):
 		return rankedReason{rankThrottled, condition.Of(condition.Throttled, "why", errorMessage(err))}
 	case isSendErr:
 		return rankedReason{rankUnreachable, condition.Of(condition.AWSUnreachable, "why", sendErr.Err)}

@@ -21,7 +21,7 @@ func TestAnErrorHasTheCodeOfWhatIsToBeRepairedFirst(t *testing.T) {
 		condition.CredentialsFailed:  errors.New("get credentials: no such file"),
 		condition.AWSUnreachable:     &smithyhttp.RequestSendError{Err: errors.New("no route to host")},
 		condition.Throttled:          answer("Throttling"),
-		condition.AnswerLost:         &LostAnswerError{Operation: "CreateVpc", Err: answer("InternalError")},
+		condition.AnswerLost:         &LostResponseError{Operation: "CreateVpc", Err: answer("InternalError")},
 		condition.VerdictExpired:     &ExpiredPermitError{Operation: "TerminateInstances"},
 		condition.RequestFailed:      answer("VpcLimitExceeded"),
 	} {

@@ -17,7 +17,7 @@ func Images(ctx context.Context, api *ec2.Client, in *ec2.DescribeImagesInput) (
 	switch {
 	case err == nil:
 		return slices.DeleteFunc(slices.Clone(out.Images), func(i ec2types.Image) bool { return i.State != "" && i.State != ec2types.ImageStateAvailable }), nil
-	case NotFound(err), Code(err) == "InvalidAMIID.Unavailable":
+	case IsNotFound(err), Code(err) == "InvalidAMIID.Unavailable":
 		return nil, nil
 	}
 	return nil, err

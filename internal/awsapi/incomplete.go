@@ -71,7 +71,7 @@ var servicesWithEmptyLists = map[string]bool{"EC2": true, "Auto Scaling": true, 
 // It checks reads, and create calls, whose response must have the new ID. Nothing relies on the responses of other calls: a
 // caller that changed something observes it again.
 func isIncomplete(service, operation string, isSpecific bool, out middleware.DeserializeOutput) bool {
-	readOnly := !Mutating(operation)
+	readOnly := !IsMutating(operation)
 	if !servicesWithEmptyLists[service] {
 		response, isHTTP := out.RawResponse.(*smithyhttp.Response)
 		if !isHTTP || !readOnly || operation == "GetObject" { // an S3 object may be empty
@@ -92,8 +92,8 @@ func isIncomplete(service, operation string, isSpecific bool, out middleware.Des
 	return (readOnly || createsResource(operation)) && allFieldsMissing
 }
 
-// Entries returns the total length of the top-level slices of an SDK output struct.
-func Entries(output any) int { return countFields(output).entries }
+// CountEntries returns the total length of the top-level slices of an SDK output struct.
+func CountEntries(output any) int { return countFields(output).entries }
 
 // fieldCounts summarizes the top-level fields of an SDK output struct.
 type fieldCounts struct {

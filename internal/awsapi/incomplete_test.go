@@ -117,7 +117,7 @@ func TestWhatWasLeftOutIsAskedForAgain(t *testing.T) {
 		t.Errorf("%d VPCs, want 1", n)
 	}
 	// What was made has no id now, and may be there: it is made no second time.
-	if err := s.createVPC(t.Context()); !awsapi.LostAnswer(err) {
+	if err := s.createVPC(t.Context()); !awsapi.IsLostResponse(err) {
 		t.Errorf("a creation: %v", err)
 	}
 	if n := s.vpcs(t); n != 2 {

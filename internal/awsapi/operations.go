@@ -34,7 +34,7 @@ func Classify(operation string) Class {
 		return Disruptive
 	case conditional[operation] != nil:
 		return Conditional
-	case !Mutating(operation), slices.Contains(harmless, operation), slices.Contains(credentialRefresh, operation):
+	case !IsMutating(operation), slices.Contains(harmless, operation), slices.Contains(credentialRefresh, operation):
 		return Harmless
 	}
 	return Unclassified
@@ -130,8 +130,8 @@ func isHarmlessUpdate(input any, group asgtypes.AutoScalingGroup) bool {
 // pinsFloatingVersion reports whether the update only replaces $Latest or $Default by a version of the same template.
 func pinsFloatingVersion(in autoscaling.UpdateAutoScalingGroupInput, group asgtypes.AutoScalingGroup) bool {
 	updated := asgtypes.AutoScalingGroup{LaunchTemplate: in.LaunchTemplate, MixedInstancesPolicy: in.MixedInstancesPolicy}
-	from := TemplateOf(group)
-	to := TemplateOf(updated)
+	from := LaunchTemplateOf(group)
+	to := LaunchTemplateOf(updated)
 	if from == nil || to == nil || aws.ToString(from.LaunchTemplateId) != aws.ToString(to.LaunchTemplateId) {
 		return false
 	}

@@ -14,8 +14,8 @@ func Filter(name string, values ...string) ec2types.Filter {
 	return ec2types.Filter{Name: &name, Values: values}
 }
 
-// TagOf returns the value of the EC2 tag with the given key, or "" if there is none.
-func TagOf(tags []ec2types.Tag, key string) string {
+// TagValue returns the value of the EC2 tag with the given key, or "" if there is none.
+func TagValue(tags []ec2types.Tag, key string) string {
 	for _, t := range tags {
 		if aws.ToString(t.Key) == key {
 			return aws.ToString(t.Value)
@@ -38,33 +38,33 @@ func EC2Tags(tags map[string]string) []ec2types.Tag {
 	return TagList(tags, func(key, value *string) ec2types.Tag { return ec2types.Tag{Key: key, Value: value} })
 }
 
-// Tagged returns the TagSpecifications that tag a resource in an EC2 create call, or nil if there are no tags.
-func Tagged(resource ec2types.ResourceType, tags map[string]string) []ec2types.TagSpecification {
+// TagSpecifications returns the TagSpecifications that tag a resource in an EC2 create call, or nil if there are no tags.
+func TagSpecifications(resource ec2types.ResourceType, tags map[string]string) []ec2types.TagSpecification {
 	if len(tags) == 0 {
 		return nil
 	}
 	return []ec2types.TagSpecification{{ResourceType: resource, Tags: EC2Tags(tags)}}
 }
 
-// Present returns a pointer to s, or nil if s is empty. AWS would treat an empty string as a value.
-func Present(s string) *string {
+// StringOrNil returns a pointer to s, or nil if s is empty. AWS would treat an empty string as a value.
+func StringOrNil(s string) *string {
 	if s == "" {
 		return nil
 	}
 	return &s
 }
 
-// Positive returns n as an *int32, or nil if n is zero, which leaves the parameter unset.
-func Positive(n int) *int32 {
+// Int32OrNil returns n as an *int32, or nil if n is zero, which leaves the parameter unset.
+func Int32OrNil(n int) *int32 {
 	if n == 0 {
 		return nil
 	}
 	return aws.Int32(int32(n))
 }
 
-// TemplateOf returns the launch template of an Auto Scaling group, whether or not the group has a mixed instances policy. It
+// LaunchTemplateOf returns the launch template of an Auto Scaling group, whether or not the group has a mixed instances policy. It
 // returns nil if the group has no launch template.
-func TemplateOf(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpecification {
+func LaunchTemplateOf(g asgtypes.AutoScalingGroup) *asgtypes.LaunchTemplateSpecification {
 	if mixed := g.MixedInstancesPolicy; mixed != nil && mixed.LaunchTemplate != nil {
 		return mixed.LaunchTemplate.LaunchTemplateSpecification
 	}

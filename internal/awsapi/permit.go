@@ -92,9 +92,9 @@ func (e noRetryError) Unwrap() error { return e.error }
 // RetryableError tells the SDK not to send the call again.
 func (e noRetryError) RetryableError() bool { return false }
 
-// Postponed reports whether a call failed for a transient reason: an expired permit, a lost response or throttling. The caller
+// IsTransient reports whether a call failed for a transient reason: an expired permit, a lost response or throttling. The caller
 // must observe and decide again before it retries.
-func Postponed(err error) bool {
+func IsTransient(err error) bool {
 	_, expired := errors.AsType[*ExpiredPermitError](err)
-	return expired || LostAnswer(err) || Throttled(err)
+	return expired || IsLostResponse(err) || IsThrottled(err)
 }

@@ -38,7 +38,7 @@ func TestADisruptiveCallIsSentOnceWhateverAWSAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, anything)
 			s.SetIntercept(awssim.NthMutating(1, fate))
-			if err := s.end(freshPermit(t)); !awsapi.Postponed(err) {
+			if err := s.end(freshPermit(t)); !awsapi.IsTransient(err) {
 				t.Errorf("it is no matter of asking again: %v", err)
 			}
 			if n := s.calls.ByOperation()[ending]; n != 1 {
@@ -64,7 +64,7 @@ func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
 	}
 	s := &site{Clients: clients}
 	nearlyOld := awsapi.WithPermit(t.Context(), expiring(time.Now().Add(100*time.Millisecond)))
-	if err := s.end(nearlyOld); !awsapi.Postponed(err) || t.Context().Err() != nil {
+	if err := s.end(nearlyOld); !awsapi.IsTransient(err) || t.Context().Err() != nil {
 		t.Errorf("it may arrive whenever the way is free again: %v", err)
 	}
 }
@@ -72,7 +72,7 @@ func TestAStuckRequestIsCanceledWhenItsPermitExpires(t *testing.T) {
 func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	s := open(t, anything)
 	old := awsapi.WithPermit(t.Context(), expiring(time.Now()))
-	if err := s.end(old); !awsapi.Postponed(err) || awsapi.Explain(err) != ending+" was not sent: its safety check has expired, and the next reconcile checks again" {
+	if err := s.end(old); !awsapi.IsTransient(err) || awsapi.Explain(err) != ending+" was not sent: its safety check has expired, and the next reconcile checks again" {
 		t.Errorf("%s", awsapi.Explain(err))
 	}
 	if err := s.createVPC(old); err != nil {
@@ -81,7 +81,7 @@ func TestAnExpiredPermitStopsOnlyDisruptiveCalls(t *testing.T) {
 	if calls := s.calls.ByOperation(); calls[ending] != 0 || s.MutatingCalls() != 1 {
 		t.Errorf("calls: %v", calls)
 	}
-	if err := s.end(freshPermit(t)); awsapi.Postponed(err) || s.calls.ByOperation()[ending] != 1 {
+	if err := s.end(freshPermit(t)); awsapi.IsTransient(err) || s.calls.ByOperation()[ending] != 1 {
 		t.Errorf("with a new one it is not sent: %v", err)
 	}
 }

@@ -71,7 +71,7 @@ func (p *Pool) assumeRole(cfg aws.Config, o Options) aws.CredentialsProvider {
 	}
 	credentials := aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), o.RoleARN, func(p *stscreds.AssumeRoleOptions) {
 		p.RoleSessionName = o.SessionName
-		p.ExternalID = Present(o.ExternalID)
+		p.ExternalID = StringOrNil(o.ExternalID)
 	}))
 	p.sessions.Add(key, credentials)
 	return credentials

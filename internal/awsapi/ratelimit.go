@@ -28,7 +28,7 @@ func familiesOf(service, operation string) []family {
 		switch name := "ec2:" + operation; {
 		case operation == "RunInstances":
 			return []family{{name: name, size: 5, refill: 2}}
-		case Mutating(operation):
+		case IsMutating(operation):
 			return []family{{name: name, size: 50, refill: 5}}
 		default:
 			return []family{{name: name, size: 100, refill: 20}}
@@ -61,7 +61,7 @@ func familiesOf(service, operation string) []family {
 func balancerFamilies(version, operation string) []family {
 	account := family{name: version, size: 40, refill: 10}
 	switch {
-	case !Mutating(operation):
+	case !IsMutating(operation):
 		return []family{account}
 	case operation == "CreateLoadBalancer", operation == "SetSubnets":
 		return []family{{name: version + ":resource-intensive", size: 10, refill: 0.2}, account}

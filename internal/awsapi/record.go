@@ -29,7 +29,7 @@ func recordReads(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/record", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 		out, metadata, err := next.HandleInitialize(ctx, in)
 		record, _ := ctx.Value(recorderKey{}).(func(Read))
-		if record != nil && !Mutating(awsmiddleware.GetOperationName(ctx)) && slices.Contains(configurationServices, awsmiddleware.GetServiceID(ctx)) {
+		if record != nil && !IsMutating(awsmiddleware.GetOperationName(ctx)) && slices.Contains(configurationServices, awsmiddleware.GetServiceID(ctx)) {
 			record(Read{Region: awsmiddleware.GetRegion(ctx), Input: in.Parameters, Output: out.Result, Err: err})
 		}
 		return out, metadata, err

@@ -49,15 +49,15 @@ func (r *Requests) add(request Request) {
 
 type requestsKey struct{}
 
-// Collect returns a context whose mutating requests are recorded in r.
-func Collect(ctx context.Context, r *Requests) context.Context {
+// WithRequests returns a context whose mutating requests are recorded in r.
+func WithRequests(ctx context.Context, r *Requests) context.Context {
 	return context.WithValue(ctx, requestsKey{}, r)
 }
 
 // recordRequest adds a mutating request to the context's [Requests], if it has one.
 func recordRequest(ctx context.Context, operation string, metadata middleware.Metadata, err error) {
 	r, collecting := ctx.Value(requestsKey{}).(*Requests)
-	if !collecting || !Mutating(operation) {
+	if !collecting || !IsMutating(operation) {
 		return
 	}
 	id, _ := awsmiddleware.GetRequestIDMetadata(metadata)

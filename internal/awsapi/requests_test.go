@@ -13,7 +13,7 @@ import (
 func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
 	s := open(t, anything)
 	var requests awsapi.Requests
-	ctx := awsapi.Collect(t.Context(), &requests)
+	ctx := awsapi.WithRequests(t.Context(), &requests)
 	if err := s.createVPC(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestMutatingRequestsAreCollectedWithTheIDsThatAWSGaveThem(t *testing.T) {
 func TestCollectedRequestsAreBounded(t *testing.T) {
 	s := open(t, anything)
 	var requests awsapi.Requests
-	ctx := awsapi.Collect(t.Context(), &requests)
+	ctx := awsapi.WithRequests(t.Context(), &requests)
 	const sent = 20
 	for range sent {
 		_, _ = s.EC2.DeleteVpc(ctx, &ec2.DeleteVpcInput{VpcId: aws.String("vpc-none")}) // refused, and sent

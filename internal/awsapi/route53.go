@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// DNSOrder returns the key by which Route 53 sorts a DNS name: its labels in reverse order, each followed by a dot.
-func DNSOrder(name string) string {
+// DNSSortKey returns the key by which Route 53 sorts a DNS name: its labels in reverse order, each followed by a dot.
+func DNSSortKey(name string) string {
 	labels := strings.Split(strings.TrimSuffix(name, "."), ".")
 	slices.Reverse(labels)
 	return strings.Join(labels, ".") + "."

@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// Mutating reports whether an operation can change anything. Every operation counts as mutating unless its name starts with a
+// IsMutating reports whether an operation can change anything. Every operation counts as mutating unless its name starts with a
 // known read-only verb.
-func Mutating(operation string) bool {
+func IsMutating(operation string) bool {
 	return !hasAnyPrefix(operation, "Describe", "Get", "Head", "List", "Lookup", "AssumeRole", "Simulate", dryRunPrefix)
 }
 
@@ -72,7 +72,7 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 		operation = awsmiddleware.GetOperationName(ctx)
 		if isDryRun(in.Parameters) {
 			operation = dryRunPrefix + operation
-		} else if Mutating(operation) {
+		} else if IsMutating(operation) {
 			permitted, cancel, err := o.checkLeaseAndPermit(ctx, operation, in.Parameters)
 			if err != nil {
 				return middleware.InitializeOutput{}, middleware.Metadata{}, err
@@ -94,13 +94,13 @@ func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 // sendAttempt sends one attempt of a call. It waits for the rate limiters, enforces the deadlines of the permit and the lease,
 // and records the request. If a retry would be unsafe, it returns an error that the SDK does not retry.
 func (o Options) sendAttempt(ctx context.Context, operation string, in middleware.FinalizeInput, next middleware.FinalizeHandler) (out middleware.FinalizeOutput, metadata middleware.Metadata, err error) {
-	result := Answer{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
+	result := RequestOutcome{Service: awsmiddleware.GetServiceID(ctx), Operation: awsmiddleware.GetOperationName(ctx)}
 	needsPermit := Classify(operation) != Harmless
 	if needsPermit && isPastDeadline(ctx) {
 		return out, metadata, &ExpiredPermitError{operation}
 	}
 	rateTicket, err := o.waitForRateLimits(ctx, result.Service, result.Operation, needsPermit)
-	if err == nil && Mutating(operation) && slices.ContainsFunc(rateTicket.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
+	if err == nil && IsMutating(operation) && slices.ContainsFunc(rateTicket.limits, func(l RateLimit) bool { return l.Waited > 0 }) {
 		err = o.checkGuard(ctx, operation) // the lease may have been lost during the wait; the guard also records the call's time
 	}
 	if err != nil {
@@ -115,7 +115,7 @@ func (o Options) sendAttempt(ctx context.Context, operation string, in middlewar
 	out, metadata, err = next.HandleFinalize(ctx, in)
 	updateClockSkew(metadata)
 	recordRequest(ctx, operation, metadata, err)
-	result.Throttled = err != nil && Throttled(err)
+	result.Throttled = err != nil && IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)
 	if o.OnAnswer != nil {
 		o.OnAnswer(result)
@@ -123,7 +123,7 @@ func (o Options) sendAttempt(ctx context.Context, operation string, in middlewar
 	switch {
 	case err == nil:
 	case isUnsafeToRetry(operation) && isOutcomeUnknown(err), errors.Is(context.Cause(ctx), errLeaseExpired):
-		err = &LostAnswerError{Operation: operation, Err: err}
+		err = &LostResponseError{Operation: operation, Err: err}
 	case needsPermit:
 		err = noRetryError{err}
 	}
@@ -149,7 +149,7 @@ var errLeaseExpired = errors.New("the lease under which it was sent ends")
 // withLeaseDeadline returns a context that ends when the lease does ([Options.Until]), or an error if the lease has expired
 // already. Reads get no deadline.
 func (o Options) withLeaseDeadline(ctx context.Context, operation string) (context.Context, context.CancelFunc, error) {
-	if o.Until == nil || !Mutating(operation) {
+	if o.Until == nil || !IsMutating(operation) {
 		return ctx, func() {}, nil
 	}
 	until := o.Until()
@@ -160,8 +160,8 @@ func (o Options) withLeaseDeadline(ctx context.Context, operation string) (conte
 	return ctx, cancel, nil
 }
 
-// An Answer describes the outcome of one request. Each retry is a separate request.
-type Answer struct {
+// An RequestOutcome describes the outcome of one request. Each retry is a separate request.
+type RequestOutcome struct {
 	// Service is the SDK's service ID, such as "EC2", "Auto Scaling" or "Elastic Load Balancing v2".
 	Service   string
 	Operation string // without a prefix for dry runs
@@ -181,30 +181,30 @@ func (o Options) checkGuard(ctx context.Context, operation string) error {
 
 // isOutcomeUnknown reports whether a failed call may still have taken effect: there was no response, or a server error.
 func isOutcomeUnknown(err error) bool {
-	if Throttled(err) {
+	if IsThrottled(err) {
 		return false
 	}
 	api, ok := errors.AsType[smithy.APIError](err)
 	return !ok || api.ErrorFault() == smithy.FaultServer || serverCodes[api.ErrorCode()]
 }
 
-// LostAnswerError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes
+// LostResponseError reports a call that may or may not have taken effect. The call is not retried. The next reconcile observes
 // whether the resource exists.
-type LostAnswerError struct {
+type LostResponseError struct {
 	Operation string
 	Err       error
 }
 
-func (e *LostAnswerError) Error() string { return e.reason(e.Err.Error()).String() }
+func (e *LostResponseError) Error() string { return e.reason(e.Err.Error()).String() }
 
-func (e *LostAnswerError) reason(why string) condition.Condition {
+func (e *LostResponseError) reason(why string) condition.Condition {
 	return condition.Of(condition.AnswerLost, "operation", e.Operation, "why", why)
 }
 
-func (e *LostAnswerError) Unwrap() error { return e.Err }
+func (e *LostResponseError) Unwrap() error { return e.Err }
 
 // RetryableError tells the SDK not to send the call again.
-func (e *LostAnswerError) RetryableError() bool { return false }
+func (e *LostResponseError) RetryableError() bool { return false }
 
 // Calls counts the requests sent, retries included, by operation. It is safe for concurrent use.
 type Calls struct {

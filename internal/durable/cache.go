@@ -12,15 +12,15 @@ func WriteCache(root, file string, data []byte) error {
 	if err := MakeCacheDir(root, filepath.Dir(file)); err != nil {
 		return err
 	}
-	for _, name := range []string{file, file + Unfinished} {
+	for _, name := range []string{file, file + TempSuffix} {
 		if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 			_ = os.RemoveAll(name) // if this fails, the write reports the error
 		}
 	}
-	if err := os.WriteFile(file+Unfinished, data, 0o600); err != nil {
+	if err := os.WriteFile(file+TempSuffix, data, 0o600); err != nil {
 		return err
 	}
-	return os.Rename(file+Unfinished, file)
+	return os.Rename(file+TempSuffix, file)
 }
 
 // MakeCacheDir creates dir. Files below root that are in the way are removed; root itself never is.

@@ -13,17 +13,17 @@ import (
 	"path/filepath"
 )
 
-// Unfinished is the suffix of a file that is being written. Such a file must not be read. If a crash leaves one behind, the
+// TempSuffix is the suffix of a file that is being written. Such a file must not be read. If a crash leaves one behind, the
 // next write of the same file overwrites it.
-const Unfinished = ".new"
+const TempSuffix = ".new"
 
 // WriteFile atomically replaces a file and syncs it to disk. After a crash the file has either its old content or all of data.
 // The file's mode is 0600. Its directory must exist, and the same file must not be written concurrently.
 func WriteFile(file string, data []byte) error {
-	if err := writeSynced(file+Unfinished, data); err != nil {
+	if err := writeSynced(file+TempSuffix, data); err != nil {
 		return err
 	}
-	if err := os.Rename(file+Unfinished, file); err != nil {
+	if err := os.Rename(file+TempSuffix, file); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(file))

@@ -26,14 +26,14 @@ func TestWhatWasWrittenIsThereWholeForItsOwnerOnly(t *testing.T) {
 
 func TestWhatACrashLeftHalfWrittenIsOverwritten(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "memory")
-	if err := os.WriteFile(file+durable.Unfinished, []byte("a long half of something"), 0o600); err != nil {
+	if err := os.WriteFile(file+durable.TempSuffix, []byte("a long half of something"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if err := durable.WriteFile(file, []byte("short")); err != nil {
 		t.Fatal(err)
 	}
 	expect(t, file, "short")
-	if _, err := os.Stat(file + durable.Unfinished); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(file + durable.TempSuffix); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("something unfinished is left: %v", err)
 	}
 }
@@ -43,7 +43,7 @@ func TestAWriteThatFailsKeepsWhatWasThere(t *testing.T) {
 	if err := durable.WriteFile(file, []byte("old")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(file+durable.Unfinished, 0o700); err != nil { // so that it cannot be written
+	if err := os.Mkdir(file+durable.TempSuffix, 0o700); err != nil { // so that it cannot be written
 		t.Fatal(err)
 	}
 	if err := durable.WriteFile(file, []byte("new")); err == nil {

@@ -10,17 +10,17 @@ import (
 	"io"
 )
 
-// A SealedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
+// A EncryptedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
 // from its cache key. A key must therefore include something that only an authorized reader gets from AWS, such as an ETag. The
 // zero value caches nothing.
-type SealedCache struct {
+type EncryptedCache struct {
 	Cache *Cache
 	// Scope separates the entries of readers with different permissions.
 	Scope string
 }
 
 // Load returns the data that was stored under the key. A corrupt entry is a cache miss.
-func (c SealedCache) Load(key string) (data []byte, found bool) {
+func (c EncryptedCache) Load(key string) (data []byte, found bool) {
 	var sealed []byte
 	name, aead, err := c.deriveCipher(key)
 	if err != nil || c.Cache == nil || !c.Cache.Load(name, &sealed) {
@@ -33,7 +33,7 @@ func (c SealedCache) Load(key string) (data []byte, found bool) {
 }
 
 // Store saves data under the key.
-func (c SealedCache) Store(key string, data []byte) {
+func (c EncryptedCache) Store(key string, data []byte) {
 	name, aead, err := c.deriveCipher(key)
 	if err != nil || c.Cache == nil {
 		return
@@ -46,7 +46,7 @@ func (c SealedCache) Store(key string, data []byte) {
 }
 
 // deriveCipher hashes the scope and the key. One half of the hash is the entry's file name, and the other half is its AES key.
-func (c SealedCache) deriveCipher(key string) (name string, aead cipher.AEAD, err error) {
+func (c EncryptedCache) deriveCipher(key string) (name string, aead cipher.AEAD, err error) {
 	sum := sha512.Sum512([]byte(c.Scope + "\x00" + key))
 	block, err := aes.NewCipher(sum[32:])
 	if err == nil {

@@ -13,8 +13,8 @@ import (
 
 func TestASealedEntryOpensOnlyWithItsKeyAndScope(t *testing.T) {
 	dir := t.TempDir()
-	open := func(scope string) durable.SealedCache {
-		return durable.SealedCache{Cache: &durable.Cache{Dir: dir}, Scope: scope}
+	open := func(scope string) durable.EncryptedCache {
+		return durable.EncryptedCache{Cache: &durable.Cache{Dir: dir}, Scope: scope}
 	}
 	open("admin").Store("etag", []byte("secret"))
 	if data, found := open("admin").Load("etag"); !found || string(data) != "secret" {

@@ -141,9 +141,9 @@ func (c *certificateCache) currentCertificate(now time.Time) (*tls.Certificate, 
 	return c.cached, nil
 }
 
-// TLS returns a client configuration that trusts the authorities. Each connection presents a client certificate from the first
+// ClientTLSConfig returns a client configuration that trusts the authorities. Each connection presents a client certificate from the first
 // authority that its server accepts.
-func TLS(now func() time.Time, authorities ...Authority) *tls.Config {
+func ClientTLSConfig(now func() time.Time, authorities ...Authority) *tls.Config {
 	roots := x509.NewCertPool()
 	var caches []*certificateCache
 	for _, a := range authorities {
@@ -167,9 +167,9 @@ func TLS(now func() time.Time, authorities ...Authority) *tls.Config {
 	}
 }
 
-// PEM returns a function that gives the trusted CA certificates, a current client certificate and its key, all PEM-encoded. It
+// PEMSource returns a function that gives the trusted CA certificates, a current client certificate and its key, all PEM-encoded. It
 // is for libraries that do not accept a [tls.Config].
-func (a Authority) PEM(now func() time.Time) func() (trusted, certificate, key []byte, err error) {
+func (a Authority) PEMSource(now func() time.Time) func() (trusted, certificate, key []byte, err error) {
 	cache := &certificateCache{Authority: a}
 	return func() (trusted, certificate, key []byte, err error) {
 		client, err := cache.currentCertificate(now())

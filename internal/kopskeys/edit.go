@@ -29,7 +29,7 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	}
 	document, err := json.Marshal(struct{ Data []byte }{data})
 	if err == nil && "secrets/"+name == topology.CiliumPassword {
-		_, err = IPsec(string(document))
+		_, err = CiliumIPsecYAML(string(document))
 	}
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	}
 	etag := ""
 	if replace {
-		etag = kopsstore.Whatever
+		etag = kopsstore.AnyETag
 	}
 	_, err = folder.Put(ctx, name, document, etag)
 	return err

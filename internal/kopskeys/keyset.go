@@ -52,8 +52,8 @@ func parseKeyset(data []byte) (keyset, error) {
 	return k, nil
 }
 
-// Public returns a Keyset document with its private keys removed.
-func Public(document string) (string, error) {
+// StripPrivateKeys returns a Keyset document with its private keys removed.
+func StripPrivateKeys(document string) (string, error) {
 	k, err := parseKeyset([]byte(document))
 	if err != nil {
 		return "", err
@@ -74,8 +74,8 @@ func parseSecret(document string) ([]byte, error) {
 	return secret.Data, nil
 }
 
-// Digest returns the hash of a secret that kops puts in the configuration of instances, given the secret's document.
-func Digest(document string) (string, error) {
+// SecretDigest returns the hash of a secret that kops puts in the configuration of instances, given the secret's document.
+func SecretDigest(document string) (string, error) {
 	data, err := parseSecret(document)
 	if err != nil {
 		return "", err
@@ -84,9 +84,9 @@ func Digest(document string) (string, error) {
 	return base64.URLEncoding.EncodeToString(sum[:]), nil
 }
 
-// IPsec returns the YAML that kops copies into Cilium's addon, given the document of the ciliumpassword secret. It uses the
+// CiliumIPsecYAML returns the YAML that kops copies into Cilium's addon, given the document of the ciliumpassword secret. It uses the
 // same YAML library as kops, because the addon's hash depends on where long lines break.
-func IPsec(document string) (string, error) {
+func CiliumIPsecYAML(document string) (string, error) {
 	data, err := parseSecret(document)
 	if err != nil {
 		return "", err
@@ -99,7 +99,7 @@ func IPsec(document string) (string, error) {
 	return string(text), err
 }
 
-// PublicPath returns the key under which Quorate stores the result of [Public] or [Digest] for the document with the given S3
+// PublicPath returns the key under which Quorate stores the result of [StripPrivateKeys] or [SecretDigest] for the document with the given S3
 // ETag. The key is outside the cluster's folder, because kops refuses to delete a cluster whose folder has unknown files. The
 // ETag distinguishes the keysets of successive clusters with the same name.
 func PublicPath(cluster, name, etag string) string {
@@ -148,9 +148,9 @@ func (k keyset) primarySigner() (crypto.Signer, error) {
 	return nil, errors.New("it has no private key under its primaryId")
 }
 
-// Certificates returns the trusted certificates of the Kubernetes CA from the nodeup configuration of a control-plane group, so
+// ReadCACertificates returns the trusted certificates of the Kubernetes CA from the nodeup configuration of a control-plane group, so
 // it needs no access to private keys. s must be the cluster's folder.
-func Certificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certificate, error) {
+func ReadCACertificates(ctx context.Context, s kopsstore.Store) ([]*x509.Certificate, error) {
 	const folder = "igconfig/control-plane"
 	files, err := s.List(ctx, folder)
 	if err != nil {

@@ -202,7 +202,7 @@ func TestAServerGetsTheCertificateThatItAsksFor(t *testing.T) {
 	}
 	for _, p := range []pair{main, cilium} {
 		server := p.server(t, tls.RequireAndVerifyClientCert, time.Now)
-		client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(time.Now, authorities...)}}
+		client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: ClientTLSConfig(time.Now, authorities...)}}
 		answer, err := client.Get("https://api.ha.example.com/")
 		if err != nil {
 			t.Fatal(err)
@@ -222,7 +222,7 @@ func TestADistrustedAuthorityIsBelievedNoMore(t *testing.T) {
 		t.Fatal(err)
 	}
 	server := old.server(t, tls.RequireAnyClientCert, time.Now)
-	client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: TLS(time.Now, a)}}
+	client := &http.Client{Transport: &http.Transport{DialContext: toServer(server), TLSClientConfig: ClientTLSConfig(time.Now, a)}}
 	answer, err := client.Get("https://api.ha.example.com/")
 	if err == nil {
 		answer.Body.Close()
@@ -280,7 +280,7 @@ func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Certificates(t.Context(), s); err == nil {
+	if _, err := ReadCACertificates(t.Context(), s); err == nil {
 		t.Error("found some in an empty store")
 	}
 	folder := filepath.Join(dir, "igconfig/control-plane/masters")
@@ -289,7 +289,7 @@ func TestTheTrustedCertificatesAreReadWhereControlPlaneNodesFindThem(t *testing.
 	if err := errors.Join(os.MkdirAll(folder, 0o700), os.WriteFile(filepath.Join(folder, "nodeupconfig.yaml"), []byte(config), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	all, err := Certificates(t.Context(), s)
+	all, err := ReadCACertificates(t.Context(), s)
 	if err != nil || len(all) != 2 || all[0].Subject.CommonName != "now" || all[1].Subject.CommonName != "next" {
 		t.Errorf("%v, %v", all, err)
 	}

@@ -54,7 +54,7 @@ func (r *renewingTransport) currentTransport() *http.Transport {
 	r.renewAt = now.Add(r.authority.purpose.lifetime / 2)
 	r.current = &http.Transport{
 		DialContext: r.dial, Proxy: r.proxy, ForceAttemptHTTP2: true, IdleConnTimeout: 90 * time.Second, TLSHandshakeTimeout: 10 * time.Second,
-		TLSClientConfig: TLS(r.now, r.authority),
+		TLSClientConfig: ClientTLSConfig(r.now, r.authority),
 	}
 	return r.current
 }

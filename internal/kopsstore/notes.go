@@ -26,19 +26,19 @@ type Notes interface {
 	// Get returns a document and its ETag. The error wraps [fs.ErrNotExist] if there is no such document.
 	Get(ctx context.Context, key string) (data []byte, tag string, err error)
 	// Put writes a document if its current ETag is tag, and returns the new ETag. Otherwise the error wraps [fs.ErrExist]. An
-	// empty tag requires that the document does not exist, and [Whatever] writes unconditionally.
+	// empty tag requires that the document does not exist, and [AnyETag] writes unconditionally.
 	Put(ctx context.Context, key string, data []byte, tag string) (newTag string, err error)
 	// Delete removes a document. A missing document is not an error.
 	Delete(ctx context.Context, key string) error
 }
 
-// Whatever is the ETag that makes [Notes.Put] write unconditionally.
-const Whatever = "*"
+// AnyETag is the ETag that makes [Notes.Put] write unconditionally.
+const AnyETag = "*"
 
 // Notes opens the .quorate folder beside a cluster's folder, which is given as an s3:// URL. Writes succeed only if the AWS
 // clients may write.
 func (b *Buckets) Notes(ctx context.Context, cluster string) (Notes, error) {
-	return b.Unguarded(ctx, topology.Beside(cluster)+"/.quorate")
+	return b.Unguarded(ctx, topology.ParentFolder(cluster)+"/.quorate")
 }
 
 // Unguarded opens an S3 folder for reading and writing any object in it, including private keys and secrets.
@@ -83,7 +83,7 @@ func (n bucketNotes) Put(ctx context.Context, key string, data []byte, tag strin
 	switch tag {
 	case "":
 		in.IfNoneMatch = aws.String("*")
-	case Whatever:
+	case AnyETag:
 	default:
 		in.IfMatch = aws.String(tag)
 	}

@@ -45,7 +45,7 @@ func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
 		if data, tag, err := note.Read(t.Context()); string(data) != "second" || tag != second || err != nil {
 			t.Errorf("%s: %q %q %v", url, data, tag, err)
 		}
-		put("third", kopsstore.Whatever)
+		put("third", kopsstore.AnyETag)
 		listed, err := notes.List(t.Context(), "a.example.com/")
 		if d := cmp.Diff([]kopsstore.Object{{Key: "a.example.com/lease.json", Digest: "dd5c8bf51558ffcbe5007071908e9524", Size: 5}}, listed, cmpopts.IgnoreFields(kopsstore.Object{}, "Changed")); d != "" || err != nil {
 			t.Errorf("%s: %v\n%s", url, err, d)

@@ -22,7 +22,7 @@ const (
 
 // A snapshot caches the state store's responses for the duration of one plan.
 type snapshot struct {
-	cache durable.SealedCache
+	cache durable.EncryptedCache
 
 	mu       sync.Mutex
 	listings []*listing
@@ -46,7 +46,7 @@ type snapshotKey struct{}
 // as a whole as soon as any part of it is needed.
 //
 // Use the context for one plan only, because it does not see later writes. [Notes] ignore the snapshot.
-func WithSnapshot(ctx context.Context, cache durable.SealedCache, cluster string) context.Context {
+func WithSnapshot(ctx context.Context, cache durable.EncryptedCache, cluster string) context.Context {
 	url := folderURL(cluster)
 	return context.WithValue(ctx, snapshotKey{}, &snapshot{cache: cache, listings: []*listing{{url: url, prefix: AddonsFolder}, {url: url, after: AfterBackups}}})
 }

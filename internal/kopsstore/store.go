@@ -63,9 +63,9 @@ var ErrSecret = errors.New("it holds keys or secrets, and is not opened")
 // of the cluster.
 var secretFolders = []string{"/pki/private/", "/secrets/", "/backups/"}
 
-// ClusterSpec is the key suffix of the only object that kops writes into an etcd backup store. It holds the desired number of
+// EtcdClusterSpecSuffix is the key suffix of the only object that kops writes into an etcd backup store. It holds the desired number of
 // members and their etcd version.
-const ClusterSpec = "/control/etcd-cluster-spec"
+const EtcdClusterSpecSuffix = "/control/etcd-cluster-spec"
 
 // guardedStore wraps a store and refuses to read secrets. It uses the context's snapshot, if any; see [WithSnapshot].
 type guardedStore struct {
@@ -75,7 +75,7 @@ type guardedStore struct {
 
 func (c guardedStore) Read(ctx context.Context, key string) ([]byte, error) {
 	// nodeupconfig.yaml is in a folder named after its instance group, which may be called "secrets" or "backups".
-	isExempt := strings.HasSuffix(key, ClusterSpec) || path.Base(key) == "nodeupconfig.yaml"
+	isExempt := strings.HasSuffix(key, EtcdClusterSpecSuffix) || path.Base(key) == "nodeupconfig.yaml"
 	for _, folder := range secretFolders {
 		if strings.Contains("/"+path.Clean(key), folder) && !isExempt {
 			return nil, fmt.Errorf("read %s: %w", key, ErrSecret)
@@ -104,13 +104,13 @@ func unguardedStore(s Store) Store {
 	return s
 }
 
-// Load is a function that creates the AWS clients for a region.
-type Load func(ctx context.Context, region string) (awsapi.Clients, error)
+// ClientLoader is a function that creates the AWS clients for a region.
+type ClientLoader func(ctx context.Context, region string) (awsapi.Clients, error)
 
 // Buckets opens stores by URL. It resolves the region of each bucket only once.
 type Buckets struct {
 	region string
-	load   Load
+	load   ClientLoader
 
 	mu        sync.Mutex
 	locations map[string]*location
@@ -124,7 +124,7 @@ type location struct {
 }
 
 // NewBuckets returns a Buckets without calling AWS. region is the cluster's region, where its bucket most likely is.
-func NewBuckets(region string, load Load) *Buckets {
+func NewBuckets(region string, load ClientLoader) *Buckets {
 	return &Buckets{region: region, load: load, locations: map[string]*location{}}
 }
 
@@ -142,9 +142,9 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	return guardedStore{bucket{client, name, strings.Trim(prefix, "/")}, folderURL(url)}, nil
 }
 
-// Place resolves a path from the topology to a store and a key. A relative path is in home, the cluster's folder. A URL, such
+// ResolvePath resolves a path from the topology to a store and a key. A relative path is in home, the cluster's folder. A URL, such
 // as that of an external etcd backup store, is opened with stores.
-func Place(ctx context.Context, stores Opener, home Store, path string) (Store, string, error) {
+func ResolvePath(ctx context.Context, stores Opener, home Store, path string) (Store, string, error) {
 	scheme, rest, isURL := strings.Cut(path, "://")
 	if !isURL {
 		return home, path, nil
@@ -259,7 +259,7 @@ func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, er
 	if after != "" {
 		in.StartAfter = aws.String(b.fullKey(after))
 	}
-	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
+	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.Object { return p.Contents })
 	if err != nil {
 		return nil, b.wrapError("list", prefix, err)
 	}
@@ -278,7 +278,7 @@ func Folders(ctx context.Context, s Store) ([]string, error) {
 		return nil, nil
 	}
 	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.fullKey("")), Delimiter: aws.String("/")}
-	listed, err := awsapi.All(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
+	listed, err := awsapi.CollectPages(ctx, s3.NewListObjectsV2Paginator(b.client, in), func(p *s3.ListObjectsV2Output) []s3types.CommonPrefix { return p.CommonPrefixes })
 	if err != nil {
 		return nil, b.wrapError("list", "", err)
 	}

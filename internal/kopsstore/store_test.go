@@ -234,7 +234,7 @@ func TestWhatWasListedIsReadOnlyIfItChanged(t *testing.T) {
 	look := func() (reads int) { // as a new process would
 		t.Helper()
 		region.ResetCalls()
-		ctx := kopsstore.WithSnapshot(t.Context(), durable.SealedCache{Cache: &durable.Cache{Dir: dir}}, url+"a.example.com")
+		ctx := kopsstore.WithSnapshot(t.Context(), durable.EncryptedCache{Cache: &durable.Cache{Dir: dir}}, url+"a.example.com")
 		store, err := buckets.Open(t.Context(), url)
 		if err != nil {
 			t.Fatal(err)

@@ -32,7 +32,7 @@ type Versioning struct {
 
 // ReadVersioning reads the settings of the bucket that has the folder of a cluster, given as an s3:// URL.
 func (b *Buckets) ReadVersioning(ctx context.Context, cluster string) (Versioning, error) {
-	location, isS3 := strings.CutPrefix(topology.NoteURL(cluster, ""), "s3://")
+	location, isS3 := strings.CutPrefix(topology.DocumentURL(cluster, ""), "s3://")
 	if !isS3 {
 		return Versioning{}, fmt.Errorf("%s is not in a bucket", cluster)
 	}

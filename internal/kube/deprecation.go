@@ -51,7 +51,7 @@ type Deprecations struct {
 
 // ReadDeprecations reads the metrics of the API server on each instance, because each server counts only its own requests. If
 // no port can be forwarded, it falls back to the one server that the load balancer picks.
-func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
+func (p PortForwarder) ReadDeprecations(ctx context.Context, instances []string) (d Deprecations) {
 	found := make([][]DeprecatedAPI, len(instances))
 	failures := make([]error, len(instances))
 	var tasks errgroup.Group
@@ -85,7 +85,7 @@ func (p Ports) ReadDeprecations(ctx context.Context, instances []string) (d Depr
 
 // readDeprecationsOf reads the metrics of one instance's API server through a forwarded port. It keeps the cluster's address in
 // the URL, so that the server's certificate is verified as usual.
-func (p Ports) readDeprecationsOf(ctx context.Context, instance string) ([]DeprecatedAPI, error) {
+func (p PortForwarder) readDeprecationsOf(ctx context.Context, instance string) ([]DeprecatedAPI, error) {
 	config, err := p.Config(ctx)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ type Progress struct {
 	// Leaving lists the terminating pods, as NAMESPACE/NAME.
 	Leaving []string
 	// Blocked lists the pods that cannot be evicted now.
-	Blocked []Blocked
+	Blocked []BlockedPod
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
 	// Overdue is set by the caller once the drain has outlasted its limit.
@@ -34,14 +34,14 @@ type Progress struct {
 	Endless bool
 }
 
-// Wait returns the condition that describes what the drain of an instance waits for. If the drain is overdue or endless, the
+// WaitCondition returns the condition that describes what the drain of an instance waits for. If the drain is overdue or endless, the
 // condition includes a remedy for an operator.
-func (p Progress) Wait(instance, zone string) condition.Condition {
+func (p Progress) WaitCondition(instance, zone string) condition.Condition {
 	if p.Overdue {
 		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy())
 	}
 	if p.Endless {
-		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy()).By(condition.Operator)
+		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy()).WithActor(condition.Operator)
 	}
 	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", "")
 }
@@ -83,8 +83,8 @@ type DrainOptions struct {
 // forceGrace is twice the default terminationGracePeriodSeconds.
 const forceGrace = time.Minute
 
-// Empty reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
-func (p Progress) Empty() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
+// IsDrained reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
+func (p Progress) IsDrained() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
 
 // Sentence describes what the drain waits for. It returns "" if the drain is complete.
 func (p Progress) Sentence() string {
@@ -92,24 +92,24 @@ func (p Progress) Sentence() string {
 	case p.Balancer != "":
 		return "connections from " + p.Balancer + " are draining"
 	case len(p.Blocked) > 0:
-		return printable.Some(p.Blocked, 1, "; ")
+		return printable.JoinFirst(p.Blocked, 1, "; ")
 	case len(p.Leaving) > 1:
-		return "pod " + printable.Some(p.Leaving, 1, ", ") + " are ending"
+		return "pod " + printable.JoinFirst(p.Leaving, 1, ", ") + " are ending"
 	case len(p.Leaving) == 1:
 		return "pod " + p.Leaving[0] + " is ending"
 	}
 	return ""
 }
 
-// Blocked is a pod that cannot be evicted now.
-type Blocked struct {
+// BlockedPod is a pod that cannot be evicted now.
+type BlockedPod struct {
 	// Pod is NAMESPACE/NAME. Owner is KIND/NAME of the controller that would recreate the pod, or empty if there is none.
 	Pod, Owner string
 	// Reason says why the pod cannot be evicted and, if possible, how to fix that.
 	Reason string
 }
 
-func (b Blocked) String() string {
+func (b BlockedPod) String() string {
 	owner := ""
 	if b.Owner != "" {
 		owner = " of " + b.Owner
@@ -119,7 +119,7 @@ func (b Blocked) String() string {
 
 // Drain takes one step in draining a node. It cordons the node, excludes it from load balancers and from the cluster
 // autoscaler's scale-down, evicts the pods that can be evicted, and returns what is left. Call it repeatedly until
-// [Progress.Empty].
+// [Progress.IsDrained].
 //
 // As with kubectl drain, only the pods that the first call found are evicted, because a pod that tolerates the cordon could be
 // recreated on the node forever. DaemonSet pods and static pods stay. Data in emptyDir volumes is lost.
@@ -150,7 +150,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 			progress.Leaving = append(progress.Leaving, namespacedName(pod))
 			continue
 		}
-		var blocked *Blocked
+		var blocked *BlockedPod
 		err := c.sendGuarded(ctx, "the eviction of pod "+namespacedName(pod), func(ctx context.Context) (err error) {
 			blocked, err = c.evictPod(ctx, pod, options)
 			return err
@@ -168,7 +168,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 	}
 	progress.Endless = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
 	slices.Sort(progress.Leaving)
-	slices.SortFunc(progress.Blocked, func(a, b Blocked) int { return strings.Compare(a.Pod, b.Pod) })
+	slices.SortFunc(progress.Blocked, func(a, b BlockedPod) int { return strings.Compare(a.Pod, b.Pod) })
 	return progress, nil
 }
 
@@ -344,11 +344,11 @@ func (c Cluster) patchNode(ctx context.Context, node Node, annotations map[strin
 
 // evictPod evicts one pod, or deletes it if eviction is disabled. It returns a non-nil Blocked if the pod cannot be evicted
 // now.
-func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOptions) (*Blocked, error) {
+func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOptions) (*BlockedPod, error) {
 	name := namespacedName(pod)
 	switch {
 	case metav1.GetControllerOf(&pod) == nil && !options.Unmanaged && !isFinished(pod):
-		return &Blocked{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
+		return &BlockedPod{Pod: name, Reason: "no controller would recreate it elsewhere; delete it, or allow it with quorate.dev/drain-unmanaged: \"true\" on the instance group"}, nil
 	case options.DisableEviction:
 		return nil, ignoreNotFound(c.api.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{}), "delete pod "+name)
 	}
@@ -357,11 +357,11 @@ func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOpti
 	switch {
 	case apierrors.IsTooManyRequests(err):
 		if cause, ok := apierrors.StatusCause(err, policyv1.DisruptionBudgetCause); ok {
-			return &Blocked{Pod: name, Reason: cause.Message}, nil
+			return &BlockedPod{Pod: name, Reason: cause.Message}, nil
 		}
-		return &Blocked{Pod: name, Reason: "the API server is too busy to evict it"}, nil
+		return &BlockedPod{Pod: name, Reason: "the API server is too busy to evict it"}, nil
 	case apierrors.IsInternalError(err):
-		return &Blocked{Pod: name, Reason: "Kubernetes refuses to evict it: " + err.Error()}, nil
+		return &BlockedPod{Pod: name, Reason: "Kubernetes refuses to evict it: " + err.Error()}, nil
 	case apierrors.IsForbidden(err) && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
 		return nil, nil // the pod is being deleted with its namespace
 	}

@@ -108,7 +108,7 @@ func TestWhatADrainWaitsFor(t *testing.T) {
 		"a long grace period, just forced":     {between: terminating(time.Hour, 10*time.Minute), options: force, waits: true},
 		"the same two minutes later":           {between: terminating(time.Hour, 12*time.Minute), options: force},
 	} {
-		if progress := drainTwice(t, c.options, !c.notReady, c.between); progress.Empty() == c.waits {
+		if progress := drainTwice(t, c.options, !c.notReady, c.between); progress.IsDrained() == c.waits {
 			t.Errorf("%s: %+v", name, progress)
 		}
 	}

@@ -26,21 +26,21 @@ import (
 // errPortForwardForbidden means that Quorate's Kubernetes credentials lack the RBAC permissions for port forwarding.
 var errPortForwardForbidden = errors.New("Kubernetes does not allow it: in kube-system Quorate needs list on pods, and create and get on pods/portforward") //nolint:staticcheck // a name
 
-// Ports connects to ports on 127.0.0.1 of control-plane instances. It port-forwards through static pods, such as
+// PortForwarder connects to ports on 127.0.0.1 of control-plane instances. It port-forwards through static pods, such as
 // etcd-manager's, which use the host network.
-type Ports struct {
+type PortForwarder struct {
 	Cluster
 	// Config is called for each connection, because certificates and tokens are renewed.
 	Config func(context.Context) (*rest.Config, error)
 }
 
 // Dial connects to a port of an instance that runs a member of the named etcd cluster. instance is an EC2 instance ID.
-func (p Ports) Dial(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error) {
+func (p PortForwarder) Dial(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error) {
 	return p.dialPod(ctx, "etcd-manager-"+etcd, instance, port)
 }
 
 // dialPod connects to a port through the static pod of a component on an instance.
-func (p Ports) dialPod(ctx context.Context, component, instance string, port uint16) (net.Conn, error) {
+func (p PortForwarder) dialPod(ctx context.Context, component, instance string, port uint16) (net.Conn, error) {
 	pod, err := p.findStaticPod(ctx, component, instance)
 	if err != nil {
 		return nil, explainForbidden(err)
@@ -74,7 +74,7 @@ func explainForbidden(err error) error {
 }
 
 // findStaticPod returns the name of a component's static pod on an instance. kops names nodes after their instance IDs.
-func (p Ports) findStaticPod(ctx context.Context, component, instance string) (string, error) {
+func (p PortForwarder) findStaticPod(ctx context.Context, component, instance string) (string, error) {
 	pods, err := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=" + component})
 	if err != nil {
 		return "", fmt.Errorf("list the pods of %s: %w", component, err)

@@ -54,7 +54,7 @@ func TestNoChangeReachesKubernetesAfterTheLease(t *testing.T) {
 					}
 					return nil
 				}
-				guarded := kube.New(api, nil).Guarded(guard, func() time.Time { return time.Now().Add(c.left) })
+				guarded := kube.New(api, nil).WithGuard(guard, func() time.Time { return time.Now().Add(c.left) })
 				_, err = guarded.Drain(t.Context(), c.node, kube.DrainOptions{Unmanaged: true})
 				if server.Close(); arrived.Load() != c.arrive || (err == nil) != (c.arrive == 2) {
 					t.Errorf("%d changes arrived, want %d; error: %v", arrived.Load(), c.arrive, err)

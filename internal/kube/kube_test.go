@@ -110,7 +110,7 @@ func (s *scene) pod(name string, owned bool) {
 
 func (s *scene) rehearse(nodes ...kube.Node) []kube.Obstacle {
 	s.Helper()
-	found, err := s.cluster.Rehearse(s.Context(), []kube.NodeGroup{{Nodes: nodes}})
+	found, err := s.cluster.DryRunDrain(s.Context(), []kube.NodeGroup{{Nodes: nodes}})
 	s.must(err)
 	return found[0]
 }
@@ -120,7 +120,7 @@ func (s *scene) emptyAll(letter string, pace kube.DrainOptions) {
 	s.Helper()
 	s.k8s.Await(s, "node "+letter+" is empty", func(ctx context.Context) (bool, error) {
 		progress, err := s.cluster.Drain(ctx, s.node(letter), pace)
-		return err == nil && progress.Empty(), err
+		return err == nil && progress.IsDrained(), err
 	})
 }
 
@@ -205,7 +205,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	if len(progress.Blocked) != 1 {
 		t.Fatalf("blocked: %v", progress.Blocked)
 	}
-	if d := cmp.Diff(kube.Blocked{Pod: pod, Owner: "Deployment/db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
+	if d := cmp.Diff(kube.BlockedPod{Pod: pod, Owner: "Deployment/db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
 		t.Error(d)
 	}
 	if text := progress.Sentence(); !strings.Contains(text, "of Deployment/db") {
@@ -307,7 +307,7 @@ func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 1)
 	s.deploy("web", 2, 0)
 	lost := errors.New("the lease is lost")
-	guarded := s.cluster.Guarded(func(_ context.Context, operation string) error {
+	guarded := s.cluster.WithGuard(func(_ context.Context, operation string) error {
 		if strings.HasPrefix(operation, "the change of node") { // it lasts for the cordon
 			return nil
 		}
@@ -360,7 +360,7 @@ func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
 		kubelet.SetReady(t, status)
 		progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})
 		s.must(err)
-		return progress.Empty()
+		return progress.IsDrained()
 	}
 	drained(-time.Hour, corev1.ConditionUnknown) // which evicts the pod
 	if drained(-time.Hour, corev1.ConditionUnknown) {
@@ -378,7 +378,7 @@ func deadKubelet(t *testing.T, k8s *kubetest.ControlPlane) {
 func deprecatedAPI(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 0)
 	s.must(k8s.Client.CoreV1().RESTClient().Get().Resource("endpoints").Do(t.Context()).Error())
-	ports := kube.Ports{Cluster: s.cluster, Config: func(context.Context) (*rest.Config, error) { return &rest.Config{}, nil }}
+	ports := kube.PortForwarder{Cluster: s.cluster, Config: func(context.Context) (*rest.Config, error) { return &rest.Config{}, nil }}
 	got := ports.ReadDeprecations(t.Context(), []string{"i-a", "i-b"})
 	if !slices.Contains(got.APIs, kube.DeprecatedAPI{Name: "v1 endpoints"}) || got.Servers != 1 || got.Err == nil {
 		t.Errorf("got %+v; want v1 endpoints from one API server, and why the other is unknown", got)

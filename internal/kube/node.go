@@ -36,10 +36,10 @@ func New(api kubernetes.Interface, now func() time.Time) Cluster {
 	return Cluster{api: api, now: now, pageTimeout: nodePageTimeout, timedOut: new(atomic.Pointer[time.Time])}
 }
 
-// Guarded returns a copy of c that calls guard before each request that changes a node or removes a pod. If guard returns an
+// WithGuard returns a copy of c that calls guard before each request that changes a node or removes a pod. If guard returns an
 // error, the request is not sent. The request is canceled at the time that until returns. guard must not call the API server,
 // because it also runs while a request is being written.
-func (c Cluster) Guarded(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
+func (c Cluster) WithGuard(guard func(ctx context.Context, operation string) error, until func() time.Time) Cluster {
 	c.guard = guard
 	c.until = until
 	return c

@@ -17,9 +17,9 @@ type Placement struct {
 	Tolerations  []corev1.Toleration
 }
 
-// Rejects returns why the scheduler would never put the pod on the node, or "" if it might. Free resources, volumes, other
+// RejectionReason returns why the scheduler would never put the pod on the node, or "" if it might. Free resources, volumes, other
 // pods and taints that follow a node's state are not considered.
-func (p Placement) Rejects(node Node) string {
+func (p Placement) RejectionReason(node Node) string {
 	for _, taint := range node.Taints {
 		tolerates := func(t corev1.Toleration) bool { return t.ToleratesTaint(klog.Logger{}, &taint, true) }
 		if taint.Effect != corev1.TaintEffectPreferNoSchedule && !isStateTaint(taint) && !slices.ContainsFunc(p.Tolerations, tolerates) {
@@ -47,8 +47,8 @@ var locationLabels = []string{
 	corev1.LabelHostname, corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaZone, "topology.k8s.aws/zone-id", "topology.ebs.csi.aws.com/zone",
 }
 
-// InPlaceOf returns a copy of the node that has the name, and the host name and zone labels, of another node.
-func (n Node) InPlaceOf(other Node) Node {
+// WithLocationOf returns a copy of the node that has the name, and the host name and zone labels, of another node.
+func (n Node) WithLocationOf(other Node) Node {
 	labels := map[string]string{}
 	maps.Copy(labels, n.Labels)
 	for _, key := range locationLabels {

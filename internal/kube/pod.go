@@ -51,8 +51,8 @@ func (p Pod) Namespace() string {
 // IsCrashing reports whether the pod keeps crashing, as opposed to not having started yet.
 func (p Pod) IsCrashing() bool { return p.Restarting || p.State == "CrashLoopBackOff" }
 
-// Components are the Kubernetes components that run as static pods on every control-plane node.
-var Components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+// ControlPlaneComponents are the Kubernetes components that run as static pods on every control-plane node.
+var ControlPlaneComponents = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
 // Pods returns the pods of all namespaces, sorted by name. It lists them in pages of 500.
 func (c Cluster) Pods(ctx context.Context) ([]Pod, error) { return c.PodsIn(ctx, metav1.NamespaceAll) }

@@ -33,7 +33,7 @@ func (o Obstacle) String() string {
 		what = "PodDisruptionBudget " + o.Budget
 	}
 	if n := len(o.Pods); n > 1 || o.Budget != "" {
-		what += fmt.Sprintf(" (pods %s)", printable.Some(o.Pods, 3, ", "))
+		what += fmt.Sprintf(" (pods %s)", printable.JoinFirst(o.Pods, 3, ", "))
 	}
 	return what + ": " + o.Reason
 }
@@ -47,10 +47,10 @@ type NodeGroup struct {
 // dryRunPageSize is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
 const dryRunPageSize = 5000
 
-// Rehearse is a dry run: it finds what would block draining the nodes one at a time, and changes nothing. It returns the
+// DryRunDrain is a dry run: it finds what would block draining the nodes one at a time, and changes nothing. It returns the
 // obstacles of each group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and
 // the pods only once, however many nodes and groups there are.
-func (c Cluster) Rehearse(ctx context.Context, groups []NodeGroup) ([][]Obstacle, error) {
+func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Obstacle, error) {
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)

@@ -48,7 +48,7 @@ func largeCluster() (*fake.Clientset, []kube.NodeGroup) {
 
 func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 	api, groups := largeCluster()
-	got, err := kube.New(api, nil).Rehearse(t.Context(), groups)
+	got, err := kube.New(api, nil).DryRunDrain(t.Context(), groups)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 func BenchmarkRehearse(b *testing.B) {
 	api, groups := largeCluster()
 	for b.Loop() {
-		if _, err := kube.New(api, nil).Rehearse(b.Context(), groups); err != nil {
+		if _, err := kube.New(api, nil).DryRunDrain(b.Context(), groups); err != nil {
 			b.Fatal(err)
 		}
 	}

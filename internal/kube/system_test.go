@@ -32,7 +32,7 @@ func TestKubernetesTellsHowItsOwnPodsAre(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, component := range kube.Components[:2] {
+	for _, component := range kube.ControlPlaneComponents[:2] {
 		create(component+"-one", func(p *corev1.Pod) {
 			p.Labels = map[string]string{"k8s-app": component}
 			p.Spec.NodeName, p.Spec.PriorityClassName = "one", "system-node-critical"

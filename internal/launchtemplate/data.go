@@ -17,7 +17,7 @@ import (
 func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings) *ec2types.RequestLaunchTemplateData {
 	idOf := func(ref topology.Ref) *string {
 		id, _ := ids.ID(ref)
-		return awsapi.Present(id)
+		return awsapi.StringOrNil(id)
 	}
 	var groups []string
 	for _, group := range want.SecurityGroups {
@@ -37,7 +37,7 @@ func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings)
 		MetadataOptions:     metadataOptions(want),
 		Monitoring:          &ec2types.LaunchTemplatesMonitoringRequest{Enabled: aws.Bool(want.Monitoring)},
 		TagSpecifications:   instanceTags(want),
-		UserData:            awsapi.Present(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
+		UserData:            awsapi.StringOrNil(base64.StdEncoding.EncodeToString([]byte(want.UserData))),
 	}
 	if want.EBSOptimized {
 		data.EbsOptimized = aws.Bool(true) // like kops, omit the field instead of sending false
@@ -63,7 +63,7 @@ func marketOptions(spot topology.SpotOptions) *ec2types.LaunchTemplateInstanceMa
 	return &ec2types.LaunchTemplateInstanceMarketOptionsRequest{
 		MarketType: ec2types.MarketTypeSpot,
 		SpotOptions: &ec2types.LaunchTemplateSpotMarketOptionsRequest{
-			MaxPrice: aws.String(spot.MaxPrice), BlockDurationMinutes: awsapi.Positive(spot.DurationMinutes),
+			MaxPrice: aws.String(spot.MaxPrice), BlockDurationMinutes: awsapi.Int32OrNil(spot.DurationMinutes),
 			InstanceInterruptionBehavior: ec2types.InstanceInterruptionBehavior(spot.Interruption),
 		},
 	}
@@ -93,8 +93,8 @@ func blockDevices(devices []topology.BlockDevice, root string) []ec2types.Launch
 			mapping.VirtualName = aws.String(d.Ephemeral)
 		} else {
 			mapping.Ebs = &ec2types.LaunchTemplateEbsBlockDeviceRequest{
-				VolumeType: ec2types.VolumeType(d.Type), VolumeSize: awsapi.Positive(d.SizeGiB), Iops: awsapi.Positive(d.IOPS), Throughput: awsapi.Positive(d.Throughput),
-				Encrypted: aws.Bool(d.Encrypted), KmsKeyId: awsapi.Present(d.KMSKey), DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
+				VolumeType: ec2types.VolumeType(d.Type), VolumeSize: awsapi.Int32OrNil(d.SizeGiB), Iops: awsapi.Int32OrNil(d.IOPS), Throughput: awsapi.Int32OrNil(d.Throughput),
+				Encrypted: aws.Bool(d.Encrypted), KmsKeyId: awsapi.StringOrNil(d.KMSKey), DeleteOnTermination: aws.Bool(d.DeleteOnTermination),
 			}
 		}
 		mappings = append(mappings, mapping)

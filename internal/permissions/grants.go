@@ -221,7 +221,7 @@ var applyGrants = []grant{
 		names = append(names, provider)
 		for _, p := range topology.Of[topology.OIDCProvider](c.Topology) {
 			if !strings.Contains(p.Issuer, c.Name) {
-				names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.InAnyRegion(p.Issuer), "https://"))
+				names = append(names, "oidc-provider/"+strings.TrimPrefix(topology.WithWildcardRegion(p.Issuer), "https://"))
 			}
 		}
 		return names
@@ -234,7 +234,7 @@ var applyGrants = []grant{
 	{sid: "GiveInstancesTheirRoles", actions: "iam:PassRole", resources: serviceARNs("iam", func(c Cluster) []string {
 		names := c.roleNames()
 		for _, p := range topology.Of[topology.InstanceProfile](c.Topology) {
-			if topology.Owner(p) == topology.Shared { // a profile's role usually has the same name
+			if topology.OwnershipOf(p) == topology.Shared { // a profile's role usually has the same name
 				names = append(names, p.Name)
 			}
 		}

@@ -129,8 +129,8 @@ func (c Cluster) sharedResources(prefix, resourceType string) []string {
 	}
 	var found []string
 	for _, r := range c.Topology.All() {
-		for _, ref := range append(topology.Needs(r), r.Ref()) {
-			if strings.HasPrefix(ref.Name, prefix+"-") && (ref.Kind == topology.KindGiven || topology.Owner(r) == topology.Shared) {
+		for _, ref := range append(topology.Dependencies(r), r.Ref()) {
+			if strings.HasPrefix(ref.Name, prefix+"-") && (ref.Kind == topology.KindGiven || topology.OwnershipOf(r) == topology.Shared) {
 				found = append(found, resourceType+"/"+ref.Name)
 			}
 		}
@@ -221,7 +221,7 @@ func (c Cluster) imageParameters() []string {
 // the form BUCKET/PATH, with wildcards for unknown parts.
 func (c Cluster) stateFolders() (folder, quorateFolder string) {
 	folder = cmp.Or(strings.Trim(strings.TrimPrefix(c.Folder, "s3://"), "/"), "*/"+cmp.Or(c.Name, "*"))
-	return folder, topology.NoteURL(folder, cmp.Or(c.Name, "*"))
+	return folder, topology.DocumentURL(folder, cmp.Or(c.Name, "*"))
 }
 
 // secretStores returns patterns for all objects in a keyStore or secretStore outside of the cluster's folder.

@@ -24,7 +24,7 @@ type Comparison struct {
 // Compare prices the existing resources (have) and the desired ones (want). kept lists existing resources that are no longer
 // desired but that the plan does not delete. They stay on the bill.
 func (t Table) Compare(region string, want, have topology.Topology, kept []topology.Ref, instances []topology.Instance) Comparison {
-	running := Running(instances)
+	running := CountRunningInstances(instances)
 	var keptResources []topology.Resource
 	for _, ref := range kept {
 		if r, found := have.Get(ref); found {
@@ -35,7 +35,7 @@ func (t Table) Compare(region string, want, have topology.Topology, kept []topol
 	return Comparison{
 		Region: region, Currency: currencyOf(region), Priced: t.Regions[region].describePriceDates(region),
 		Now:   t.Monthly(region, have, running),
-		After: billAfter(Within(want, running)),
+		After: billAfter(ClampSizes(want, running)),
 		Least: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Min })),
 		Most:  billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Max })),
 	}

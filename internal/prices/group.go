@@ -15,11 +15,11 @@ import (
 // group would launch.
 type Sizes map[topology.Ref]map[string]int
 
-// Running counts the instances of each group, except those that are stopping, terminating or being detached.
-func Running(instances []topology.Instance) Sizes {
+// CountRunningInstances counts the instances of each group, except those that are stopping, terminating or being detached.
+func CountRunningInstances(instances []topology.Instance) Sizes {
 	sizes := Sizes{}
 	for _, instance := range instances {
-		if instance.Group.IsZero() || instance.Gone() {
+		if instance.Group.IsZero() || instance.IsGone() {
 			continue
 		}
 		if sizes[instance.Group] == nil {
@@ -30,9 +30,9 @@ func Running(instances []topology.Instance) Sizes {
 	return sizes
 }
 
-// Within returns the size that each desired group will have: its current size, clamped to its minimum and maximum. A new group
+// ClampSizes returns the size that each desired group will have: its current size, clamped to its minimum and maximum. A new group
 // starts at its minimum.
-func Within(want topology.Topology, running Sizes) Sizes {
+func ClampSizes(want topology.Topology, running Sizes) Sizes {
 	return sizeGroups(want, func(g topology.AutoScalingGroup) int {
 		return max(g.Min, min(g.Max, running.instanceCount(g.Ref())))
 	})
@@ -101,7 +101,7 @@ func spotCountAndMaxPrice(g topology.AutoScalingGroup, t topology.LaunchTemplate
 	case !g.Mixed.IsZero():
 		// A fraction of an instance is rounded up to an on-demand instance (Auto Scaling user guide, "Allocation strategies
 		// for multiple instance types").
-		return n - g.Mixed.OnDemand(n), parseMaxPrice(g.Mixed.SpotMaxPrice)
+		return n - g.Mixed.OnDemandCount(n), parseMaxPrice(g.Mixed.SpotMaxPrice)
 	case t.Spot != topology.SpotOptions{}:
 		return n, parseMaxPrice(t.Spot.MaxPrice)
 	}

@@ -23,7 +23,7 @@ type billBuilder struct {
 func (t Table) Monthly(region string, resources topology.Topology, sizes Sizes, others ...topology.Resource) Bill {
 	b := &billBuilder{region: t.Regions[region], regionName: region, currency: currencyOf(region), topology: resources, sizes: sizes}
 	for _, r := range resources.All() {
-		if topology.Owner(r) == topology.Owned {
+		if topology.OwnershipOf(r) == topology.Owned {
 			b.addResource(r)
 		}
 	}

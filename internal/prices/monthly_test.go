@@ -227,7 +227,7 @@ func TestAGroupIsPricedAtItsSizeNowWithinItsBounds(t *testing.T) {
 	instance := func(state string) topology.Instance {
 		return topology.Instance{Group: ref, InstanceType: "m5.large", State: state}
 	}
-	running := Running([]topology.Instance{instance("running"), instance("pending"), instance("terminated"), {InstanceType: "m5.large"}})
+	running := CountRunningInstances([]topology.Instance{instance("running"), instance("pending"), instance("terminated"), {InstanceType: "m5.large"}})
 	if diff := cmp.Diff(Sizes{ref: {"m5.large": 2}}, running); diff != "" {
 		t.Errorf("running (-want +got):\n%s", diff)
 	}
@@ -238,7 +238,7 @@ func TestAGroupIsPricedAtItsSizeNowWithinItsBounds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := made(t, group(func(g *topology.AutoScalingGroup, _ *topology.LaunchTemplate) { g.Min, g.Max = c.min, c.max })...)
-			if got := Within(want, running).instanceCount(ref); got != c.want {
+			if got := ClampSizes(want, running).instanceCount(ref); got != c.want {
 				t.Errorf("size %d, want %d", got, c.want)
 			}
 		})

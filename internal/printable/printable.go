@@ -2,7 +2,7 @@
 //
 // File names, commit messages, AWS tags and responses of Git hosts can contain newlines that forge a log line, terminal
 // escape sequences, and invisible or bidirectional characters. Filter such text here before it reaches a log, a status, a
-// comment, a page or a terminal. Start with [Line]. [Duration], [Count] and [Some] format durations, numbers and lists.
+// comment, a page or a terminal. Start with [Line]. [Duration], [Count] and [JoinFirst] format durations, numbers and lists.
 package printable
 
 import (
@@ -17,16 +17,16 @@ import (
 	"unicode/utf8"
 )
 
-// Rune reports whether a character is safe to display. The ASCII space is the only white space that is.
-func Rune(c rune) bool { return unicode.IsPrint(c) && c != utf8.RuneError }
+// IsPrintable reports whether a character is safe to display. The ASCII space is the only white space that is.
+func IsPrintable(c rune) bool { return unicode.IsPrint(c) && c != utf8.RuneError }
 
 // Line returns the text as one line. Each run of white space becomes one space, and unprintable characters are removed.
-func Line(text string) string { return Keep(strings.Join(strings.Fields(text), " ")) }
+func Line(text string) string { return StripUnprintable(strings.Join(strings.Fields(text), " ")) }
 
-// Keep removes unprintable characters, including newlines. Unlike [Line], it does not collapse spaces.
-func Keep(text string) string {
+// StripUnprintable removes unprintable characters, including newlines. Unlike [Line], it does not collapse spaces.
+func StripUnprintable(text string) string {
 	return strings.Map(func(c rune) rune {
-		if Rune(c) {
+		if IsPrintable(c) {
 			return c
 		}
 		return -1
@@ -55,21 +55,21 @@ func WithoutURL(err error) error {
 	return err
 }
 
-// Some joins the first limit items with the separator. If there are more, it appends "and N more".
-func Some[T any](items []T, limit int, separator string) string {
+// JoinFirst joins the first limit items with the separator. If there are more, it appends "and N more".
+func JoinFirst[T any](items []T, limit int, separator string) string {
 	var names []string
 	for _, item := range items[:min(limit, len(items))] {
 		names = append(names, fmt.Sprint(item))
 	}
 	text := strings.Join(names, separator)
 	if more := len(items) - limit; more > 0 {
-		text += strings.TrimPrefix(separator, ",") + More(more)
+		text += strings.TrimPrefix(separator, ",") + AndMore(more)
 	}
 	return text
 }
 
-// More returns "and N more", for the end of a truncated list.
-func More(n int) string { return fmt.Sprintf("and %d more", n) }
+// AndMore returns "and N more", for the end of a truncated list.
+func AndMore(n int) string { return fmt.Sprintf("and %d more", n) }
 
 // Count returns a number with its noun, such as "1 instance" or "2 instances". Give plural only if it is not singular + "s".
 func Count(n int, singular string, plural ...string) string {

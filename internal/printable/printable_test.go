@@ -24,7 +24,7 @@ func TestWhatIsNotSeenIsLeftOut(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
 		}
 	}
-	if got := Keep("  two  spaces\n"); got != "  two  spaces" {
+	if got := StripUnprintable("  two  spaces\n"); got != "  two  spaces" {
 		t.Errorf("%q", got)
 	}
 }
@@ -48,11 +48,11 @@ func FuzzLine(f *testing.F) {
 	f.Add("a\u202e\nb\x1b[2J\xff", 3)
 	f.Fuzz(func(t *testing.T, text string, limit int) {
 		limit = 1 + max(limit, -limit, 0)%200
-		for _, got := range []string{Line(text), Keep(text), Shorten(text, limit)} {
+		for _, got := range []string{Line(text), StripUnprintable(text), Shorten(text, limit)} {
 			if !utf8.ValidString(got) || strings.ContainsFunc(got, func(c rune) bool { return !unicode.IsPrint(c) }) {
 				t.Errorf("%q becomes %q", text, got)
 			}
-			if Keep(got) != got {
+			if StripUnprintable(got) != got {
 				t.Errorf("%q is not what it becomes", got)
 			}
 		}
@@ -74,7 +74,7 @@ func TestAmountsAreWrittenInOneWay(t *testing.T) {
 		"1 batch":         Count(1, "batch", "batches"),
 		"2 batches":       Count(2, "batch", "batches"),
 		"0 nodes":         Count(0, "node"),
-		"1, 2 and 2 more": Some([]int{1, 2, 3, 4}, 2, ", "),
+		"1, 2 and 2 more": JoinFirst([]int{1, 2, 3, 4}, 2, ", "),
 	} {
 		if got != want {
 			t.Errorf("%q, want %q", got, want)

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/status"
@@ -37,14 +37,14 @@ var sinks = map[string]func(t *testing.T) string{
 		return b.String()
 	},
 	"a commit status": func(t *testing.T) string {
-		s, err := commitstatus.Status{Commit: strings.Repeat("a", 40), Context: "quorate/plan", State: commitstatus.Failure, Description: hostile}.Normal()
+		s, err := commitstatus.Status{Commit: strings.Repeat("a", 40), Context: "quorate/plan", State: commitstatus.Failure, Description: hostile}.Normalize()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return s.Description
 	},
 	"a status's context": func(*testing.T) string {
-		_, err := commitstatus.Status{Commit: strings.Repeat("a", 40), Context: hostile}.Normal()
+		_, err := commitstatus.Status{Commit: strings.Repeat("a", 40), Context: hostile}.Normalize()
 		return err.Error()
 	},
 	"a problem": func(*testing.T) string {
@@ -67,16 +67,16 @@ var sinks = map[string]func(t *testing.T) string{
 	"a check": func(t *testing.T) string {
 		var b bytes.Buffer
 		r := checkup.Report{Cluster: "ha", Findings: []checkup.Finding{{Check: "x", Subject: hostile, Message: hostile, Action: hostile}}}
-		if err := checkup.Text(&b, r, checkup.Plain); err != nil {
+		if err := checkup.WriteText(&b, r, checkup.NoColor); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()
 	},
 	"a status": func(t *testing.T) string {
 		var b bytes.Buffer
-		why := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).By(hostile)}
+		why := []condition.Condition{condition.Of(condition.DrainBlocked, "node", hostile, "by", hostile, "how", hostile).WithActor(hostile)}
 		s := status.Status{Name: hostile, Sync: status.Sync(hostile), Conditions: why, Notices: why}
-		if err := errors.Join(statustext.Details(&b, s, time.Time{}), statustext.Table(&b, []status.Status{s}, time.Time{})); err != nil {
+		if err := errors.Join(statustext.WriteDetails(&b, s, time.Time{}), statustext.WriteTable(&b, []status.Status{s}, time.Time{})); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()

@@ -189,7 +189,7 @@ func (w *world) checkLaunch(i *instance) error {
 	if !exists {
 		return refuse("InvalidParameterValue", "Invalid value '%s' for InstanceType.", i.Type)
 	}
-	if !t.Runs(i.Image.Architecture) {
+	if !t.SupportsArchitecture(i.Image.Architecture) {
 		return refuse("InvalidParameterValue", "The architecture '%s' of the specified instance type does not match the architecture '%s' of the specified AMI. "+
 			"Specify an instance type and an AMI that have matching architectures, and try again.", strings.Join(t.Architectures, ", "), i.Image.Architecture)
 	}

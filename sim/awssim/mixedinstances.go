@@ -222,7 +222,7 @@ func (w *world) typesFor(g *scalingGroup, o templateOverride) []string {
 	}
 	var found []instancetype.Type
 	for t := range instancetype.All() {
-		if t.Runs(ami.Architecture) && o.Requirements.takes(t) {
+		if t.SupportsArchitecture(ami.Architecture) && o.Requirements.takes(t) {
 			found = append(found, t)
 		}
 	}

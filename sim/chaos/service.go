@@ -99,7 +99,7 @@ func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 		if r.Err != nil {
 			t.Err = r.Err.Error()
 		} else {
-			t.State, t.Reason, t.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.Stopped() && !r.Report.Acted()
+			t.State, t.Reason, t.Stopped = string(r.Report.State()), r.Report.Reason(), r.Report.IsHaltedForAuthor() && !r.Report.Acted()
 		}
 		if ctx.Err() == nil {
 			_ = out.Encode(t) // the reader is gone when the day is over

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/kube"
@@ -218,7 +218,7 @@ func (t *table) SetTaint(context.Context, kube.Node, bool) error { return nil }
 // Pods are the static ones of a control-plane node, on every node.
 func (t *table) Pods(context.Context) (pods []kube.Pod, _ error) {
 	for id := range t.observed() {
-		for _, component := range kube.Components {
+		for _, component := range kube.ControlPlaneComponents {
 			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
 		}
 	}

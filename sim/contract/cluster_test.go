@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
@@ -98,7 +98,7 @@ func (c *cluster) run(p diff.Plan, state actual.State) apply.Report {
 	})
 	for _, o := range report.Outcomes {
 		// A lost answer is for the next reconcile to check.
-		if o.State == apply.Failed && !awsapi.LostAnswer(o.Err) {
+		if o.State == apply.Failed && !awsapi.IsLostResponse(o.Err) {
 			c.Errorf("%s %s: %s", o.Effect, o.Ref, o.Reason)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -27,7 +27,7 @@ func brief(p render.Plan) []string {
 		if c.Effect == diff.Create {
 			made[c.Ref.Kind]++
 		}
-		if _, rolls := c.Drains(); rolls || c.Effect == diff.Create {
+		if _, rolls := c.DrainedGroup(); rolls || c.Effect == diff.Create {
 			continue // the stages tell what is rolled
 		}
 		for _, f := range c.Fields {
@@ -74,5 +74,5 @@ func kinds(made map[topology.Kind]int) []string {
 	for _, k := range all {
 		counts = append(counts, fmt.Sprintf("%d %s", made[k], k))
 	}
-	return []string{printable.Some(counts, 3, ", ")}
+	return []string{printable.JoinFirst(counts, 3, ", ")}
 }

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/topology"
 )
 

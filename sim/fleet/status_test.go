@@ -353,8 +353,8 @@ func (o *onCall) inspect() status.Status {
 func formatCommands(flags string, s status.Status) string {
 	var table, details strings.Builder
 	s.Commit = ""
-	_ = statustext.Table(&table, []status.Status{s}, time.Now())
-	_ = statustext.Details(&details, s, time.Now())
+	_ = statustext.WriteTable(&table, []status.Status{s}, time.Now())
+	_ = statustext.WriteDetails(&details, s, time.Now())
 	_, row, _ := strings.Cut(table.String(), "\n")
 	_, text, _ := strings.Cut(strings.TrimSpace(details.String()), "\n")
 	return fmt.Sprintf("status%s: %s\ncheck%s:\n    %s\n", flags, strings.Join(strings.Fields(row), " "), flags, strings.ReplaceAll(text, "\n", "\n    "))

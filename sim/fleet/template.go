@@ -97,7 +97,7 @@ func readTemplate(path string) (*Template, error) {
 func kopsEnvironment(endpoint string) map[string]string {
 	return map[string]string{
 		"S3_ENDPOINT": endpoint, "S3_REGION": regionName, "S3_ACCESS_KEY_ID": accessKey, "S3_SECRET_ACCESS_KEY": secretKey,
-		"KOPS_BASE_URL": endpoint + rendering.Published + "1.36.2", "KOPS_FEATURE_FLAGS": "-ImageDigest",
+		"KOPS_BASE_URL": endpoint + rendering.PublishedPathPrefix + "1.36.2", "KOPS_FEATURE_FLAGS": "-ImageDigest",
 	}
 }
 

@@ -45,12 +45,12 @@ func BenchmarkRender(b *testing.B) {
 	config := rendertest.Config()
 	config.Cache = b.TempDir()
 	planOnce := func(b *testing.B) (cpu time.Duration, runs int64) {
-		f, timed, before := furnisher(b, w), &timedRenderer{Renderer: rendering.New(config)}, kopsbin.Runs()
+		f, timed, before := furnisher(b, w), &timedRenderer{Renderer: rendering.New(config)}, kopsbin.RunCounts()
 		f.Renderer = timed
 		if _, err := plan(b.Context(), f, imported(b, w, name)); err != nil {
 			b.Fatal(err)
 		}
-		for command, count := range kopsbin.Runs() {
+		for command, count := range kopsbin.RunCounts() {
 			runs += count - before[command]
 		}
 		return timed.cpu, runs

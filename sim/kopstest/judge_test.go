@@ -12,9 +12,9 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/rendering"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/kopstest"
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sync/access"
@@ -53,7 +53,7 @@ var renderer *rendering.Renderer
 var registries http.RoundTripper
 
 // furnisher renders in the environment of the kops that the test runs by hand.
-func furnisher(t testing.TB, w *kopstest.World) bootfiles.Furnisher {
+func furnisher(t testing.TB, w *kopstest.World) bootfiles.TopologyBuilder {
 	t.Helper()
 	environment := map[string]string{}
 	for _, set := range w.Env {
@@ -64,7 +64,7 @@ func furnisher(t testing.TB, w *kopstest.World) bootfiles.Furnisher {
 	if renderer == nil {
 		renderer = rendertest.New(t)
 	}
-	f := bootfiles.Furnisher{
+	f := bootfiles.TopologyBuilder{
 		Renderer: renderer,
 		Stores:   kopsstore.NewBuckets("us-east-1", func(context.Context, string) (awsapi.Clients, error) { return w.Clients, nil }),
 		Account: func(context.Context) (bootfiles.Account, error) {
@@ -104,12 +104,12 @@ func imported(t testing.TB, w *kopstest.World, name string) desired.Cluster {
 }
 
 // environment has instances that run nothing.
-func environment(kops bootfiles.Furnisher) access.Environment {
+func environment(kops bootfiles.TopologyBuilder) access.Environment {
 	return access.Environment{Kops: kops, Etcd: nobody{}}
 }
 
 // plan is quorate plan.
-func plan(ctx context.Context, kops bootfiles.Furnisher, c desired.Cluster) (reconcile.Planned, error) {
+func plan(ctx context.Context, kops bootfiles.TopologyBuilder, c desired.Cluster) (reconcile.Planned, error) {
 	planner, err := access.New(access.Config{ReadOnly: true, Environment: environment(kops)}).Planner(ctx, c)
 	if err != nil {
 		return reconcile.Planned{}, err

@@ -46,7 +46,7 @@ func TestKopsWouldWriteTheFilesOfKarpenterThatQuorateHoldsBack(t *testing.T) {
 		want := held[path]
 		if i := slices.IndexFunc(left, func(f topology.BootFile) bool { return f.Path == path }); i >= 0 {
 			want = left[i].Content
-			if held[path] == text || path != topology.Channel && held[path] != before[path] {
+			if held[path] == text || path != topology.BootstrapChannel && held[path] != before[path] {
 				t.Errorf("%s did not wait for the control plane", path)
 			}
 		}
@@ -54,8 +54,8 @@ func TestKopsWouldWriteTheFilesOfKarpenterThatQuorateHoldsBack(t *testing.T) {
 			t.Errorf("kops wrote another %s (-Quorate +kops):\n%s", path, d)
 		}
 	}
-	_, entry, _ := strings.Cut(before[topology.Channel], "manifest: karpenter.sh/")
-	if held[topology.Channel] == before[topology.Channel] || entry == "" || !strings.HasSuffix(held[topology.Channel], entry) {
-		t.Errorf("want a channel with the new CoreDNS and the old Karpenter, got:\n%s", held[topology.Channel])
+	_, entry, _ := strings.Cut(before[topology.BootstrapChannel], "manifest: karpenter.sh/")
+	if held[topology.BootstrapChannel] == before[topology.BootstrapChannel] || entry == "" || !strings.HasSuffix(held[topology.BootstrapChannel], entry) {
+		t.Errorf("want a channel with the new CoreDNS and the old Karpenter, got:\n%s", held[topology.BootstrapChannel])
 	}
 }

@@ -69,7 +69,7 @@ func (n *internet) serveInstance(w http.ResponseWriter, r *http.Request) {
 
 // serveOperator answers Quorate and kops, and records the hashes of each nodeup configuration that they write.
 func (n *internet) serveOperator(w http.ResponseWriter, r *http.Request) {
-	if url, is := strings.CutPrefix(r.URL.Path, rendering.Published); is {
+	if url, is := strings.CutPrefix(r.URL.Path, rendering.PublishedPathPrefix); is {
 		if kopsnode.IsChannelPath(url) {
 			kopsnode.Downloads(w, r)
 			return

@@ -32,7 +32,7 @@ func New(t testing.TB) Kops {
 
 // Sketch gives a cluster what kops puts on AWS for it.
 func (k Kops) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
-	return bootfiles.Sketch(ctx, k.Renderer, c, bootfiles.SomeAccount)
+	return bootfiles.Sketch(ctx, k.Renderer, c, bootfiles.PlaceholderAccount)
 }
 
 // Complete has no more to add.

@@ -216,9 +216,9 @@ func (s Simulation) serve(r *Running) error {
 			r.serveAge(w, req)
 		case strings.HasPrefix(path, kubernetesPath):
 			r.serveKubernetes(w, req)
-		case path == ChannelPath, strings.HasPrefix(path, rendering.Published) && kopsnode.IsChannelPath(path):
+		case path == ChannelPath, strings.HasPrefix(path, rendering.PublishedPathPrefix) && kopsnode.IsChannelPath(path):
 			r.serveChannel(w, req)
-		case strings.HasPrefix(path, rendering.Published):
+		case strings.HasPrefix(path, rendering.PublishedPathPrefix):
 			kopsnode.Downloads(w, req)
 		default:
 			r.Region.ServeHTTP(w, req)

@@ -83,7 +83,7 @@ func (b *Bucket) Put(ctx context.Context, key string, data []byte, etag string) 
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
-	if etag != kopsstore.Whatever && etag != b.etag(key) {
+	if etag != kopsstore.AnyETag && etag != b.etag(key) {
 		return "", fs.ErrExist
 	}
 	if b.objects == nil {

@@ -52,7 +52,7 @@ type Config struct {
 	// RateLimit is the share of AWS's documented request rates that may be used, such as 0.5; zero for no limit.
 	RateLimit float64
 	// OnAnswer, if set, is called after every AWS request, from many goroutines.
-	OnAnswer func(awsapi.Answer)
+	OnAnswer func(awsapi.RequestOutcome)
 	// Environment replaces external systems in the demo and in tests. The zero value uses the real ones.
 	Environment Environment
 }
@@ -122,12 +122,12 @@ func (p *Provider) Derive(cfg Config) *Provider {
 // Now returns the current time according to AWS's clock.
 func (p *Provider) Now() time.Time { return p.cfg.Environment.Now() }
 
-// Calls returns the number of AWS requests sent so far, including retries.
-func (p *Provider) Calls() int { return p.calls.Total() }
+// AWSRequestCount returns the number of AWS requests sent so far, including retries.
+func (p *Provider) AWSRequestCount() int { return p.calls.Total() }
 
-// Trim drops all cached clients once there are clients for limit or more clusters. It bounds memory, because pull requests can
+// TrimClients drops all cached clients once there are clients for limit or more clusters. It bounds memory, because pull requests can
 // name any number of clusters.
-func (p *Provider) Trim(limit int) {
+func (p *Provider) TrimClients(limit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.clusters) >= limit {
@@ -325,7 +325,7 @@ func readThroughCache[T any](ctx context.Context, p *Provider, key string, read 
 		}
 	}
 	value, err := read()
-	if _, denied := awsapi.Denied(err); err == nil || denied {
+	if _, denied := awsapi.DeniedAction(err); err == nil || denied {
 		p.cache.Store(key, cacheEntry{value, err, time.Now().Add(cacheTTL)})
 	}
 	return value, err

@@ -27,11 +27,11 @@ func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) (
 	return client.Load(ctx, settings)
 }
 
-// EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes; see [vitals.EtcdSnapshots].
+// EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes; see [vitals.ReadEtcdSnapshots].
 func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]vitals.EtcdSnapshot, error) {
 	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	return vitals.EtcdSnapshots(ctx, c.reader.EC2, cluster.Name)
+	return vitals.ReadEtcdSnapshots(ctx, c.reader.EC2, cluster.Name)
 }

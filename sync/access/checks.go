@@ -34,7 +34,7 @@ func (p *Provider) EvaluateChecks(ctx context.Context, cluster desired.Cluster, 
 	for i, check := range checks {
 		wg.Go(func() {
 			r := &results[i]
-			check = check.For(cluster.Name)
+			check = check.ForCluster(cluster.Name)
 			if check.Alarm != "" {
 				r.State, r.Message = p.evaluateAlarm(ctx, cluster, check.Alarm)
 			} else {

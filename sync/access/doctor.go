@@ -16,14 +16,14 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/preflight"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/kopsbin"
 	"github.com/quorate/quorate/desired/rendering"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -177,7 +177,7 @@ func reportWrites(predicted preflight.Findings, err error, success string) (foun
 		denied[fmt.Sprint(cmp.Or(p.Reason.Args["action"], p.Reason.Args["actions"]))] = true
 	}
 	if len(denied) > 0 {
-		found = newFinding(checkup.Failure, "IAM does not allow "+printable.Some(slices.Sorted(maps.Keys(denied)), 20, ", "),
+		found = newFinding(checkup.Failure, "IAM does not allow "+printable.JoinFirst(slices.Sorted(maps.Keys(denied)), 20, ", "),
 			"grant what quorate iam-policy --apply prints; for a role that only plans, run quorate doctor --plan-only")
 	}
 	for _, warning := range predicted.Warnings {
@@ -212,7 +212,7 @@ func (d *doctor) checkBucket(ctx context.Context) findings {
 }
 
 func (d *doctor) checkLease(ctx context.Context) findings {
-	url := topology.NoteURL(d.cluster.ConfigBase, d.cluster.Name+"/lease.json")
+	url := topology.DocumentURL(d.cluster.ConfigBase, d.cluster.Name+"/lease.json")
 	notes, err := d.Notes(ctx, d.cluster)
 	if err != nil {
 		return skippedFinding("the bucket cannot be opened")
@@ -240,7 +240,7 @@ func (d *doctor) checkLease(ctx context.Context) findings {
 // checkKops checks that the kops version that the cluster needs is available.
 func (d *doctor) checkKops(ctx context.Context) findings {
 	stored, readable := d.storedKopsVersion(ctx)
-	needed := cmp.Or(rendering.Newer(stored, d.cluster.Policy.KopsVersion), kopsbin.DefaultVersion)
+	needed := cmp.Or(rendering.NewerVersion(stored, d.cluster.Policy.KopsVersion), kopsbin.DefaultVersion)
 	binary, err := FindKops(ctx, needed)
 	missing, isMissing := errors.AsType[*kopsbin.NotFoundError](err)
 	unsupported, isUnsupported := errors.AsType[*kopsbin.UnsupportedError](err)
@@ -291,7 +291,7 @@ func (d *doctor) observeControlPlane(ctx context.Context) (actual.State, finding
 	switch {
 	case err != nil:
 		return state, skippedFinding("the cluster's instances cannot be listed")
-	case !slices.ContainsFunc(state.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.Gone() }):
+	case !slices.ContainsFunc(state.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() }):
 		return state, newFinding(checkup.Warning, "not checked: the cluster has no control-plane instance in this account and region", "run quorate doctor again when it has")
 	}
 	return state, nil

@@ -36,7 +36,7 @@ func (p *Provider) newEtcdProber(ctx context.Context, cluster desired.Cluster, n
 		return prober, p.keyError(err)
 	}
 	if nodes != nil {
-		ports := kube.Ports{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}
+		ports := kube.PortForwarder{Cluster: *nodes, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}
 		prober.Forward = ports.Dial
 		prober.Timeout = forwardTimeout
 	}
@@ -59,7 +59,7 @@ func (p *Provider) etcdTLS(ctx context.Context, cluster desired.Cluster) (*tls.C
 			}
 			authorities = append(authorities, a)
 		}
-		return kopskeys.TLS(time.Now, authorities...), nil
+		return kopskeys.ClientTLSConfig(time.Now, authorities...), nil
 	})
 }
 
@@ -69,7 +69,7 @@ func (p *Provider) openCA(ctx context.Context, cluster desired.Cluster, purpose 
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}
-	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, Elsewhere: cluster.Elsewhere()}
+	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, Elsewhere: cluster.CustomStores()}
 	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err

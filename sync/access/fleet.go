@@ -50,14 +50,14 @@ func WithCachedKeys(ctx context.Context) context.Context {
 type blockingTransport struct{ next http.RoundTripper }
 
 func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	defer queue.Blocking(request.Context())()
+	defer queue.BeginBlockingCall(request.Context())()
 	return b.next.RoundTrip(request)
 }
 
 // blockingDialer marks each connection attempt to etcd as blocking in the work queue, like [blockingTransport].
 func blockingDialer(dial Dialer) Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		defer queue.Blocking(ctx)()
+		defer queue.BeginBlockingCall(ctx)()
 		return dial(ctx, network, address)
 	}
 }

@@ -26,12 +26,12 @@ func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	if replaced := p.cfg.Environment.Renderer; replaced != nil {
 		return replaced, nil
 	}
-	return p.KopsProgram()
+	return p.InstalledKopsRenderer()
 }
 
-// KopsProgram returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
+// InstalledKopsRenderer returns the shared renderer that runs the installed kops binaries. It caches their output in the user's cache
 // directory.
-func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
+func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.renderer != nil {
@@ -44,7 +44,7 @@ func (p *Provider) KopsProgram() (*rendering.Renderer, error) {
 	endpoint := os.Getenv("AWS_ENDPOINT_URL")
 	hosts := strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))
 	config.Region = endpoint
-	config.Checksum = rendering.Checksums(endpoint, hosts...)
+	config.Checksum = rendering.NewChecksumFetcher(endpoint, hosts...)
 	config.Channel = p.Channels()
 	if endpoint == "" { // simulated instances pull no images
 		p.registries = rendering.NewRegistries(http.DefaultTransport, hosts...)
@@ -87,7 +87,7 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 			environment[name] = value
 		}
 	}
-	return &bootfiles.Furnisher{
+	return &bootfiles.TopologyBuilder{
 		Renderer: renderer, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
 			return p.lookUpAccount(ctx, c.reader.STS, cluster.Name)

@@ -40,7 +40,7 @@ func (p *Provider) openKubernetes(ctx context.Context, cluster desired.Cluster) 
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, nil // the CA does not exist yet, so there are no instances
-		case awsapi.NotFound(err):
+		case awsapi.IsNotFound(err):
 			admin.config.Host = "https://api." + cluster.Name // unreachable until the load balancer is created
 		case err != nil:
 			return nil, p.keyError(err)
@@ -68,11 +68,11 @@ func (p *Provider) openKubernetes(ctx context.Context, cluster desired.Cluster) 
 // because the caller that needs the keys reports their absence. Otherwise it prefixes the error with --keys-from-state, unless it
 // is a general AWS failure that any other call would have had too.
 func (p *Provider) keyError(err error) error {
-	_, denied := awsapi.Denied(err)
+	_, denied := awsapi.DeniedAction(err)
 	if denied && !p.cfg.RequireKeys {
 		return nil
 	}
-	if awsapi.BadCredentials(err) || !denied && awsapi.Code(err) != "" {
+	if awsapi.IsCredentialsError(err) || !denied && awsapi.Code(err) != "" {
 		return condition.Fail(awsapi.Reason(err))
 	}
 	return condition.Fail(awsapi.Reason(err).Prefix("--keys-from-state: "))
@@ -172,7 +172,7 @@ func (p *Provider) loadAdminAccess(ctx context.Context, cluster desired.Cluster)
 		if dial := p.cfg.Environment.Dial; dial != nil { // a simulated network has no proxy
 			transport = authority.Transport(dial, nil, time.Now)
 		}
-		return adminAccess{authority.PEM(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
+		return adminAccess{authority.PEMSource(time.Now), rest.Config{Transport: transport, Proxy: proxy}, servers}, nil
 	})
 	if err == nil {
 		a.config.Host = firstReachableServer(ctx, a.config.Transport, a.servers)

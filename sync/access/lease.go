@@ -29,7 +29,7 @@ func LeaseTime() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv(LeaseTimeVariable)); err == nil && d > 0 {
 		return d
 	}
-	return lease.Time
+	return lease.DefaultDuration
 }
 
 // LeaseClock returns the current time for measuring leases.
@@ -99,7 +99,7 @@ func (p *Provider) findService(ctx context.Context, cluster desired.Cluster) (ch
 	if err != nil {
 		return checkup.Service{}, err
 	}
-	stored, found, err := state.Get[status.Stored](ctx, store, status.Document)
+	stored, found, err := state.Get[status.Stored](ctx, store, status.StoredFileName)
 	if err != nil || !found {
 		return checkup.Service{}, err
 	}

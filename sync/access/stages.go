@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
@@ -21,7 +22,6 @@ import (
 	"github.com/quorate/quorate/internal/keysample"
 	"github.com/quorate/quorate/internal/kopskeys"
 	"github.com/quorate/quorate/internal/kube"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/checkup"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
@@ -57,7 +57,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 				account, err := p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
 				return account.ID, err
 			},
-			Gone:   func(ctx context.Context, id string) (bool, error) { return actual.Gone(ctx, c.reader, id) },
+			Gone:   func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
 			Stores: c.stores, Store: p.ClusterStore,
 		},
 		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
@@ -66,13 +66,15 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		OpenBackups: func(ctx context.Context, url string) (etcdbackup.Store, error) {
 			return etcdbackup.Open(ctx, c.stores, url)
 		},
-		KeyARN:       func(ctx context.Context, alias string) (string, error) { return actual.KeyARN(ctx, c.reader, alias) },
+		KeyARN: func(ctx context.Context, alias string) (string, error) {
+			return actual.ResolveKeyAlias(ctx, c.reader, alias)
+		},
 		Watcher:      p.newWatcher(c, cluster),
 		CanProbeEtcd: c.prober.TLS != nil || p.cfg.Environment.Etcd != nil,
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
 	planner.Kops, err = p.newKops(ctx, cluster)
-	if furnisher, ok := planner.Kops.(*bootfiles.Furnisher); ok {
+	if furnisher, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
 		planner.Prefetch = furnisher.Prefetch
 		planner.RenderCache, _ = furnisher.Renderer.(reconcile.RenderCache)
 	}
@@ -90,7 +92,7 @@ func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) 
 	if !ok {
 		return nil, reconcile.ErrNoKubernetes
 	}
-	return kube.Ports{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
+	return kube.PortForwarder{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
 }
 
 // Applier returns an applier for the cluster. Its clients can make changes only while the given lease is held.
@@ -101,7 +103,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	}
 	c.prober.Guard = c.guardClusterWrite
 	if api, ok := c.nodes.(*kube.Cluster); ok {
-		c.nodes = api.Guarded(c.guardClusterWrite, c.leaseDeadline)
+		c.nodes = api.WithGuard(c.guardClusterWrite, c.leaseDeadline)
 	}
 	kops, err := p.newKops(ctx, cluster)
 	if err != nil {
@@ -123,7 +125,7 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 	}), nil
 }
 
-// A keyMaker creates the keys that instances read from the state store when they boot. [bootfiles.Furnisher] implements it.
+// A keyMaker creates the keys that instances read from the state store when they boot. [bootfiles.TopologyBuilder] implements it.
 type keyMaker interface {
 	Keys(desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error)
 }
@@ -240,17 +242,17 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 		Plan: planner.Inspect, Advise: p.newWatcher(c, cluster).Advise, Holder: p.leaseHolder, Service: p.findService, InspectStatus: planner.InspectStatus,
 		Backups: p.loadBackups, Now: p.cfg.Environment.Now,
 		Groups: func(ctx context.Context, name string) ([]vitals.Group, error) {
-			return vitals.Groups(ctx, c.reader.AutoScaling, name)
+			return vitals.ReadGroups(ctx, c.reader.AutoScaling, name)
 		},
 		Snapshots: func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error) {
-			return vitals.Snapshots(ctx, c.reader.EC2, volumes)
+			return vitals.ReadSnapshots(ctx, c.reader.EC2, volumes)
 		},
 		Authority: func(ctx context.Context, cluster desired.Cluster) ([]*x509.Certificate, error) {
 			store, err := c.stores.Open(ctx, cluster.ConfigBase)
 			if err != nil {
 				return nil, err
 			}
-			return kopskeys.Certificates(ctx, store)
+			return kopskeys.ReadCACertificates(ctx, store)
 		},
 		Dial: c.prober.Dial, Forward: c.prober.Forward,
 	}

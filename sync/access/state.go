@@ -69,7 +69,7 @@ func (p *Provider) Probe(ctx context.Context, clusters []desired.Cluster) map[st
 	probed := map[[4]string]error{}
 	for _, c := range clusters {
 		o := p.awsOptions(c.Name, c.Region)
-		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.Beside(c.ConfigBase)}
+		key := [4]string{o.RoleARN, o.ExternalID, c.Region, topology.ParentFolder(c.ConfigBase)}
 		if _, done := probed[key]; !done {
 			probed[key] = p.probeCluster(ctx, c)
 		}

@@ -28,7 +28,7 @@ func checkBackups(f Facts) []Finding {
 }
 
 // checkBackupAge returns the finding for the age of the newest backup or snapshot of one etcd cluster.
-func checkBackupAge(c Copies, now time.Time) Finding {
+func checkBackupAge(c BackupTimes, now time.Time) Finding {
 	newest := c.Backup.Value
 	source := "backup in " + c.Store
 	if c.Snapshot.Value.After(newest) {

@@ -17,9 +17,9 @@ const (
 	authorityWarning, authorityFailure = 180 * 24 * time.Hour, 30 * 24 * time.Hour
 )
 
-// Ends returns the earliest expiry time for each kind of certificate: "api-server" and "authority". A kind is missing if none
+// EarliestExpiries returns the earliest expiry time for each kind of certificate: "api-server" and "authority". A kind is missing if none
 // of its certificates could be read.
-func (f Facts) Ends() map[string]time.Time {
+func (f Facts) EarliestExpiries() map[string]time.Time {
 	expiries := map[string]time.Time{}
 	recordEarliest := func(kind string, c *x509.Certificate) {
 		if earliest, ok := expiries[kind]; !ok || c.NotAfter.Before(earliest) {
@@ -58,7 +58,7 @@ func checkCertificates(f Facts) []Finding {
 	for _, c := range f.Authority.Value {
 		found = append(found, checkExpiry("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authorityWarning, authorityFailure, "rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
 	}
-	if all := slices.Collect(maps.Values(f.Ends())); len(found) == 0 && len(all) > 0 {
+	if all := slices.Collect(maps.Values(f.EarliestExpiries())); len(found) == 0 && len(all) > 0 {
 		first := slices.MinFunc(all, time.Time.Compare)
 		return okFindings(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.Serving)+len(f.Authority.Value), "certificate"), printable.Age(first.Sub(f.At))))
 	}

@@ -54,7 +54,7 @@ func (s Sources) gatherDrains(ctx context.Context, planned reconcile.Planned) []
 // inspectDrain finds what blocks the drain of a node, without evicting any pod.
 func inspectDrain(ctx context.Context, kubernetes KubernetesAPI, node kube.Node, group topology.Ref, settings topology.RollingUpdate) Drain {
 	d := Drain{Node: node, Group: group}
-	found, err := kubernetes.Rehearse(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
+	found, err := kubernetes.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
 	d.Obstacles = slices.Concat(found...)
 	if len(d.Obstacles) > 0 {
 		d.Owners, err = kubernetes.Owners(ctx, d.Obstacles[0].Pods)
@@ -72,12 +72,12 @@ func (f Facts) listDrainWaits() []condition.Condition {
 		if d.Node.Name == "" && !slices.ContainsFunc(f.Control.Value.Status.Nodes, controlplane.Node.Ready) {
 			continue // Kubernetes cannot answer, and the control plane is reported already
 		}
-		c := d.waitReason().Begun(d.Node.Draining)
+		c := d.waitReason().WithSince(d.Node.Draining)
 		if d.Node.SetAside && len(d.Obstacles) > 0 {
 			c = c.Suffix("; the other nodes come first")
 		}
 		if force := f.Cluster.Rolling[d.Group].ForceAfter; force > 0 && !d.Node.Draining.IsZero() {
-			c = c.Lasting(d.Node.Draining, d.Node.Draining.Add(force)).Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
+			c = c.WithPeriod(d.Node.Draining, d.Node.Draining.Add(force)).Suffix("; then it is drained by force (quorate.dev/drain-force-after)")
 		}
 		all = append(all, c)
 	}
@@ -105,7 +105,7 @@ func (d Drain) waitReason() condition.Condition {
 		remedy += "; it goes on by itself when they are healthy"
 	}
 	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)
-	return blocked.By(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
+	return blocked.WithActor(cmp.Or(condition.Actor(strings.Join(d.Owners, ", ")), blocked.Who))
 }
 
 // checkDrains returns a warning for each drain. It never fails: a drain is not a fault, and checkKubernetes reports an API

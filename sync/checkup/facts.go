@@ -56,7 +56,7 @@ type Facts struct {
 	Restoring condition.Condition
 	// WaitingRestore is zero unless a restore is confirmed, and has not begun.
 	WaitingRestore condition.Condition
-	Control        Fact[Control]
+	Control        Fact[ControlPlaneFacts]
 	Holder         Fact[Holder]
 	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
 	Service Service
@@ -66,11 +66,11 @@ type Facts struct {
 	// Kubernetes is unknown without access to the cluster's API.
 	Kubernetes Fact[Kubernetes]
 	// Copies has the latest backup and snapshot of each etcd cluster, sorted by name.
-	Copies []Copies
+	Copies []BackupTimes
 	// ZoneLoss has the impact of losing each availability zone.
 	ZoneLoss []zoneloss.Impact
 	// Serving has the certificate that each API server presents, sorted by group.
-	Serving []Serving
+	Serving []ServingCertificate
 	// Authority has the CA certificates that may sign the API servers' certificates.
 	Authority Fact[[]*x509.Certificate]
 }
@@ -88,8 +88,8 @@ type Service struct {
 	Running, Stopped bool
 }
 
-// Control is the status of the control plane, with the repair advice for all groups.
-type Control struct {
+// ControlPlaneFacts is the status of the control plane, with the repair advice for all groups.
+type ControlPlaneFacts struct {
 	Status controlplane.Status
 	Advice []repair.Advice
 }
@@ -101,8 +101,8 @@ type Kubernetes struct {
 	System kube.System
 }
 
-// Copies says when the data of one etcd cluster was last backed up and snapshotted.
-type Copies struct {
+// BackupTimes says when the data of one etcd cluster was last backed up and snapshotted.
+type BackupTimes struct {
 	Etcd string
 	// Store is the URL where etcd-manager keeps backups.
 	Store string
@@ -112,8 +112,8 @@ type Copies struct {
 	Status *backups.Status
 }
 
-// Serving is the certificate of one API server.
-type Serving struct {
+// ServingCertificate is the certificate of one API server.
+type ServingCertificate struct {
 	Group       topology.Ref
 	Instance    string
 	Certificate Fact[*x509.Certificate]

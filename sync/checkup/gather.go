@@ -60,7 +60,7 @@ type Sources struct {
 type KubernetesAPI interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	System(ctx context.Context) (kube.System, error)
-	Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
 	Owners(ctx context.Context, pods []string) ([]string, error)
 }
 
@@ -86,7 +86,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		}
 	}
 	start(func() {
-		f.Control = gatherFact(ctx, func(ctx context.Context) (control Control, err error) {
+		f.Control = gatherFact(ctx, func(ctx context.Context) (control ControlPlaneFacts, err error) {
 			control.Status, control.Advice, err = s.Advise(ctx, planned.Input(c))
 			if err == nil && len(control.Status.Nodes) == 0 {
 				err = errors.New("there is no control plane yet")
@@ -162,7 +162,7 @@ func (s Sources) gatherKubernetes(ctx context.Context) Fact[Kubernetes] {
 
 // gatherBackups returns the newest backup and snapshot of each etcd cluster. It lists each backup store once, and the
 // snapshots of all volumes in one call.
-func (s Sources) gatherBackups(ctx context.Context, planned reconcile.Planned) []Copies {
+func (s Sources) gatherBackups(ctx context.Context, planned reconcile.Planned) []BackupTimes {
 	state := planned.State
 	stores := backupStores(planned.Cluster)
 	etcdByVolume := map[string]string{} // volume ID → etcd cluster
@@ -193,7 +193,7 @@ func (s Sources) gatherBackups(ctx context.Context, planned reconcile.Planned) [
 
 // newestBackup returns the time of the newest backup of one etcd cluster, and sets c.Status. Each store is listed separately,
 // so that an unreadable one does not make the others unknown.
-func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *Copies) (newest time.Time, err error) {
+func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *BackupTimes) (newest time.Time, err error) {
 	settings := cluster.Settings()
 	settings.BackupStores = map[string]string{c.Etcd: c.Store}
 	all, err := s.Backups(ctx, settings)
@@ -212,26 +212,26 @@ func (s Sources) newestBackup(ctx context.Context, cluster desired.Cluster, c *C
 }
 
 // backupStores lists the etcd clusters with their backup stores, sorted by name.
-func backupStores(c desired.Cluster) []Copies {
-	byName := map[string]Copies{}
+func backupStores(c desired.Cluster) []BackupTimes {
+	byName := map[string]BackupTimes{}
 	for _, v := range topology.EtcdVolumes(c.Topology) {
-		byName[v.EtcdCluster] = Copies{Etcd: v.EtcdCluster, Store: c.BackupStore(v.EtcdCluster)}
+		byName[v.EtcdCluster] = BackupTimes{Etcd: v.EtcdCluster, Store: c.BackupStore(v.EtcdCluster)}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b Copies) int { return cmp.Compare(a.Etcd, b.Etcd) })
+	return slices.SortedFunc(maps.Values(byName), func(a, b BackupTimes) int { return cmp.Compare(a.Etcd, b.Etcd) })
 }
 
 // apiPort is the port on which an API server listens on its own instance. kops supports no other.
 const apiPort = 443
 
 // gatherServingCertificates fetches the certificate of the API server on each control-plane node that is in service.
-func (s Sources) gatherServingCertificates(ctx context.Context, c desired.Cluster, state actual.State) []Serving {
+func (s Sources) gatherServingCertificates(ctx context.Context, c desired.Cluster, state actual.State) []ServingCertificate {
 	nodes := slices.DeleteFunc(slices.Clone(state.Instances), func(m topology.Instance) bool {
 		return m.Role != topology.ControlPlane || !m.InService()
 	})
-	all := make([]Serving, len(nodes))
+	all := make([]ServingCertificate, len(nodes))
 	var handshakes gosync.WaitGroup
 	for i, m := range nodes {
-		all[i] = Serving{Group: m.Group, Instance: m.ID}
+		all[i] = ServingCertificate{Group: m.Group, Instance: m.ID}
 		handshakes.Go(func() {
 			all[i].Certificate = gatherFact(ctx, func(ctx context.Context) (*x509.Certificate, error) {
 				return s.fetchCertificate(ctx, m, c.API)
@@ -239,7 +239,7 @@ func (s Sources) gatherServingCertificates(ctx context.Context, c desired.Cluste
 		})
 	}
 	handshakes.Wait()
-	slices.SortFunc(all, func(a, b Serving) int {
+	slices.SortFunc(all, func(a, b ServingCertificate) int {
 		return cmp.Or(topology.CompareRefs(a.Group, b.Group), cmp.Compare(a.Instance, b.Instance))
 	})
 	return all

@@ -66,7 +66,7 @@ func TestWhatGetsNoAnswerIsUnknownAndNeverOK(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := Judge(got)
+	r := RunChecks(got)
 	for _, finding := range r.Findings {
 		if finding.Severity == OK && !slices.Contains([]string{"manifest", "dns", drainsCheck}, finding.Check) { // these need no answer
 			t.Errorf("ok without an answer: %+v", finding)
@@ -115,7 +115,7 @@ func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []Copies{{Etcd: "main", Store: "s3://state/main", Backup: Fact[time.Time]{Value: moment.Add(-3 * time.Hour)}, Snapshot: Fact[time.Time]{Value: moment.Add(-time.Hour)}}}
+	want := []BackupTimes{{Etcd: "main", Store: "s3://state/main", Backup: Fact[time.Time]{Value: moment.Add(-3 * time.Hour)}, Snapshot: Fact[time.Time]{Value: moment.Add(-time.Hour)}}}
 	if diff := cmp.Diff(want, got.Copies); diff != "" {
 		t.Error(diff)
 	}
@@ -127,7 +127,7 @@ func TestAReportReadsAsATable(t *testing.T) {
 	f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Roll}}
 	f.Kubernetes = Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"}
 	var b strings.Builder
-	if err := Text(&b, Judge(f), func(s Severity, text string) string { return text }); err != nil {
+	if err := WriteText(&b, RunChecks(f), func(s Severity, text string) string { return text }); err != nil {
 		t.Fatal(err)
 	}
 	const want = `STATE    CHECK          SUBJECT   FINDING
@@ -207,7 +207,7 @@ func TestBackupsAreSearchedForWhereEtcdManagerPutsThem(t *testing.T) {
 	cluster := desired.Settings{ConfigBase: "s3://state/a.example.com", BackupStores: map[string]string{"events": "s3://other/events"}}.Cluster()
 	cluster.Topology = topologyOf(t, topology.Volume{Name: "a.etcd-main", EtcdCluster: "main"}, topology.Volume{Name: "a.etcd-events", EtcdCluster: "events"})
 	got := backupStores(cluster)
-	if diff := cmp.Diff([]Copies{{Etcd: "events", Store: "s3://other/events"}, {Etcd: "main", Store: "s3://state/a.example.com/backups/etcd/main"}}, got); diff != "" {
+	if diff := cmp.Diff([]BackupTimes{{Etcd: "events", Store: "s3://other/events"}, {Etcd: "main", Store: "s3://state/a.example.com/backups/etcd/main"}}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

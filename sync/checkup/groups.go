@@ -19,7 +19,7 @@ func checkTemplates(f Facts) []Finding {
 	}
 	var found []Finding
 	for _, g := range f.Groups.Value {
-		if !g.Pinned() {
+		if !g.IsPinned() {
 			found = append(found, warningFinding(g.Ref.Name, "it is not pinned to a version number: it follows "+g.Version, "quorate apply pins it"))
 		}
 		if old, all := f.findOutdatedInstances(g); len(old) > 0 {
@@ -37,7 +37,7 @@ func checkTemplates(f Facts) []Finding {
 // its instances. It compares contents, because two version numbers can have the same content.
 func (f Facts) findOutdatedInstances(g vitals.Group) (old []string, total int) {
 	have, exists := topology.Find[topology.AutoScalingGroup](f.State.Topology, g.Ref)
-	for _, m := range topology.Members(g.Ref, f.State.Instances) {
+	for _, m := range topology.ActiveInstances(g.Ref, f.State.Instances) {
 		total++
 		if exists && m.Template != have.Template {
 			version := cmp.Or(g.Versions[m.ID], "unknown")

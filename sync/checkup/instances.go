@@ -47,7 +47,7 @@ func (f Facts) countInService(group topology.Ref) (n int, detail string) {
 	var others []string
 	for _, m := range f.State.Instances {
 		switch {
-		case m.Group != group || m.Warm():
+		case m.Group != group || m.IsInWarmPool():
 		case m.InService():
 			n++
 		default:
@@ -65,7 +65,7 @@ func (f Facts) checkUnmanagedInstances() []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch {
-		case m.Gone() || !m.Group.IsZero() || m.NodePool != "":
+		case m.IsGone() || !m.Group.IsZero() || m.NodePool != "":
 		case !m.Detached.IsZero():
 			found = append(found, warningFinding(m.ID, "it was detached from "+m.Detached.Name+" to be replaced, and still runs", "the roll terminates it when its successor is ready"))
 		default:

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/actual/vitals"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
@@ -79,10 +79,10 @@ func healthy(t *testing.T) Facts {
 			f.State.Instances = append(f.State.Instances, topology.Instance{ID: id, Group: ref(group), Role: role, Template: "new", State: "running", Lifecycle: "InService", Healthy: true, Launched: moment.Add(-time.Hour)})
 			f.Kubernetes.Value.Nodes[id] = kube.Node{Name: "node-" + id, Instance: id, Ready: true, Schedulable: true, Version: "v1.36.3"}
 			if role == topology.ControlPlane {
-				for _, component := range kube.Components {
+				for _, component := range kube.ControlPlaneComponents {
 					f.Kubernetes.Value.System.Pods = append(f.Kubernetes.Value.System.Pods, kube.Pod{Node: "node-" + id, Component: component, Critical: true})
 				}
-				f.Serving = append(f.Serving, Serving{Group: ref(group), Instance: id, Certificate: Fact[*x509.Certificate]{Value: serving}})
+				f.Serving = append(f.Serving, ServingCertificate{Group: ref(group), Instance: id, Certificate: Fact[*x509.Certificate]{Value: serving}})
 			}
 		}
 		f.Groups.Value = append(f.Groups.Value, live)
@@ -108,7 +108,7 @@ func healthy(t *testing.T) Facts {
 	}
 	f.Cluster.Topology, f.State.Topology = topologyOf(t, want...), topologyOf(t, have...)
 	for _, name := range []string{"events", "main"} {
-		f.Copies = append(f.Copies, Copies{Etcd: name, Store: "s3://state/backups/" + name, Backup: Fact[time.Time]{Value: moment.Add(-10 * time.Minute)}})
+		f.Copies = append(f.Copies, BackupTimes{Etcd: name, Store: "s3://state/backups/" + name, Backup: Fact[time.Time]{Value: moment.Add(-10 * time.Minute)}})
 	}
 	f.Authority.Value = []*x509.Certificate{authority}
 	return f
@@ -135,7 +135,7 @@ func told(r Report) []string {
 }
 
 func TestAHealthyClusterIsOKInEveryCheck(t *testing.T) {
-	r := Judge(healthy(t))
+	r := RunChecks(healthy(t))
 	if !r.Healthy || len(told(r)) > 0 {
 		t.Errorf("healthy %v: %v", r.Healthy, told(r))
 	}
@@ -186,8 +186,8 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a volume is elsewhere": {func(f *Facts) {
 			f.Control.Value.Status.Nodes[1].Missing = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
 		}, "failure control-plane master-b: volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)"},
-		"the control plane is unknown":           {func(f *Facts) { f.Control = Fact[Control]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
-		"nobody has checked control-plane nodes": {func(f *Facts) { f.Control = Fact[Control]{} }, "unknown control-plane : nothing was found to check"},
+		"the control plane is unknown":           {func(f *Facts) { f.Control = Fact[ControlPlaneFacts]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
+		"nobody has checked control-plane nodes": {func(f *Facts) { f.Control = Fact[ControlPlaneFacts]{} }, "unknown control-plane : nothing was found to check"},
 		"a member is unhealthy": {func(f *Facts) {
 			main(f).Members[1].Health = quorum.Unhealthy
 			main(f).Reasons["b"] = "it has raised the alarm CORRUPT"
@@ -202,8 +202,8 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			main(f).Sizes["b"] = etcdclient.Size{File: 1800 << 20, InUse: 1700 << 20, Quota: 2 << 30}
 		}, "warning etcd main/b: its database takes 1.8 GiB of 2.0 GiB (88%); defragmenting would free 100 MiB"},
 		"a database of an old member":       {func(f *Facts) { main(f).Sizes["b"] = etcdclient.Size{File: 2 << 30, InUse: 1 << 20} }, "failure etcd main/b: its database takes 2.0 GiB of 2.0 GiB (100%); defragmenting would free 2.0 GiB"},
-		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").Begun(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
-		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").By(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
+		"a roll has halted":                 {advised(repair.Advice{Group: ref("master-b"), Reason: because("halted: us-east-1b did not recover").WithSince(moment.Add(-time.Hour))}), "failure repairs master-b: halted: us-east-1b did not recover (since 1 h)"},
+		"a volume hangs":                    {advised(repair.Advice{Group: ref("master-b"), Reason: because("AWS is detaching it").WithActor(condition.AWS)}), "warning repairs master-b: AWS is detaching it"},
 		"a group follows a word":            {func(f *Facts) { f.Groups.Value[3].Version = "$Latest" }, "warning templates nodes: it is not pinned to a version number: it follows $Latest"},
 		"an instance is older":              {func(f *Facts) { f.State.Instances[3].Template = "old"; f.Groups.Value[3].Versions["i-1"] = "1" }, "warning templates nodes: 1 of 2 instances run an older template: i-1 (version 1); the group is pinned to version 2"},
 		"the last launch failed":            {func(f *Facts) { fail(&f.Groups.Value[3]) }, "warning launches nodes: Launching a new EC2 instance failed 1 min ago: no capacity"},
@@ -241,7 +241,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)
 			c.spoil(&f)
-			r := Judge(f)
+			r := RunChecks(f)
 			if !slices.Contains(told(r), c.want) {
 				t.Errorf("no %q in:\n%s", c.want, strings.Join(told(r), "\n"))
 			}
@@ -289,16 +289,16 @@ func ending(at time.Time) *x509.Certificate {
 func TestChecksThatAreLeftOutFindNothingAndAreNamed(t *testing.T) {
 	f := healthy(t)
 	f.Kubernetes.Unknown = "there is no access to Kubernetes"
-	r := Judge(f, "kubernetes")
-	if !r.Healthy || !slices.Equal(r.Without, []string{"kubernetes"}) || !strings.Contains(r.Sum(Plain), "(without kubernetes)") {
-		t.Errorf("%v: %s", told(r), r.Sum(Plain))
+	r := RunChecks(f, "kubernetes")
+	if !r.Healthy || !slices.Equal(r.Without, []string{"kubernetes"}) || !strings.Contains(r.SummaryLine(NoColor), "(without kubernetes)") {
+		t.Errorf("%v: %s", told(r), r.SummaryLine(NoColor))
 	}
 }
 
 func TestASnapshotIsACopyToo(t *testing.T) {
 	f := healthy(t)
 	f.Copies[0].Backup.Value, f.Copies[0].Snapshot.Value = moment.AddDate(0, 0, -3), moment.Add(-time.Hour)
-	if r := Judge(f); !r.Healthy || len(told(r)) > 0 {
+	if r := RunChecks(f); !r.Healthy || len(told(r)) > 0 {
 		t.Error(told(r))
 	}
 }
@@ -308,7 +308,7 @@ func TestOnlyAnEtcdClusterWithoutALeaderPointsToTheStepsForLostQuorum(t *testing
 		f := healthy(t)
 		etcd := &f.Control.Value.Status.Etcd[0]
 		etcd.Leader, etcd.Members[1].Health = leader, quorum.Unknown
-		if got := slices.ContainsFunc(Judge(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "#quorum-is-lost") }); got != want {
+		if got := slices.ContainsFunc(RunChecks(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "#quorum-is-lost") }); got != want {
 			t.Errorf("leader %q: %t, want %t", leader, got, want)
 		}
 	}

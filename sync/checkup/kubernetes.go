@@ -39,7 +39,7 @@ func (f Facts) checkCordons(k Kubernetes) []Finding {
 	var found []Finding
 	for _, m := range f.State.Instances {
 		switch node := k.Nodes[m.ID]; {
-		case !node.Ready, m.Gone(), !node.Draining.IsZero(): // a drain has its own check
+		case !node.Ready, m.IsGone(), !node.Draining.IsZero(): // a drain has its own check
 		case !node.Schedulable:
 			found = append(found, warningFinding(node.Name, "the node was cordoned, and not by Quorate", "kubectl uncordon "+node.Name+", when the reason is gone"))
 		}
@@ -53,14 +53,14 @@ const maxKubeletSkew = 3
 
 // checkVersionSkew returns a failure for each kubelet that is newer than the API server, or too much older.
 func checkVersionSkew(k Kubernetes) []Finding {
-	server, known := topology.Minor(k.System.Version)
+	server, known := topology.MinorVersion(k.System.Version)
 	if !known {
 		return []Finding{unknownFinding("", "the API server's version reads "+strconv.Quote(k.System.Version), "")}
 	}
 	var found []Finding
 	for _, id := range slices.Sorted(maps.Keys(k.Nodes)) {
 		node := k.Nodes[id]
-		kubelet, known := topology.Minor(node.Version)
+		kubelet, known := topology.MinorVersion(node.Version)
 		switch {
 		case !known:
 			found = append(found, unknownFinding(node.Name, "the kubelet's version reads "+strconv.Quote(node.Version), ""))

@@ -15,17 +15,17 @@ import (
 	"github.com/quorate/quorate/sync/view/statustext"
 )
 
-// A Painter returns the text in the color of the severity; see [Plain].
+// A Painter returns the text in the color of the severity; see [NoColor].
 type Painter func(s Severity, text string) string
 
-// Plain is a [Painter] that adds no color.
-func Plain(_ Severity, text string) string { return text }
+// NoColor is a [Painter] that adds no color.
+func NoColor(_ Severity, text string) string { return text }
 
-// Text writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
-func Text(w io.Writer, r Report, paint Painter) error {
+// WriteText writes the report for a terminal: the status, a table of findings with the action below each one, and a summary line.
+func WriteText(w io.Writer, r Report, paint Painter) error {
 	b := &strings.Builder{}
 	if r.Status != nil {
-		_ = statustext.Details(b, *r.Status, r.At) // it writes to memory
+		_ = statustext.WriteDetails(b, *r.Status, r.At) // it writes to memory
 		b.WriteString("\n")
 	}
 	checkWidth := len("CHECK")
@@ -43,7 +43,7 @@ func Text(w io.Writer, r Report, paint Painter) error {
 		}
 	}
 	writeZoneLoss(b, r.ZoneLoss)
-	fmt.Fprintf(b, "\n%s\n", r.Sum(paint))
+	fmt.Fprintf(b, "\n%s\n", r.SummaryLine(paint))
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -60,8 +60,8 @@ func writeZoneLoss(b *strings.Builder, impacts []zoneloss.Impact) {
 	_ = table.Flush() // it writes to memory
 }
 
-// Sum summarizes the report in one line.
-func (r Report) Sum(paint Painter) string {
+// SummaryLine summarizes the report in one line.
+func (r Report) SummaryLine(paint Painter) string {
 	var counts []string
 	for _, s := range []Severity{Failure, Unknown, Warning} {
 		if n := r.Count(s); n > 0 {

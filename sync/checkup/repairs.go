@@ -20,7 +20,7 @@ func checkRepairs(f Facts) []Finding {
 		if since := a.Reason.Since; !since.IsZero() {
 			text += fmt.Sprintf(" (since %s)", printable.Age(f.At.Sub(since)))
 		}
-		if a.Reason.Unseen() {
+		if a.Reason.IsUnobservable() {
 			found = append(found, unknownFinding(a.Group.Name, text, "").withCondition(a.Reason))
 			continue
 		}

@@ -30,7 +30,7 @@ func (s Sources) Check(ctx context.Context, c desired.Cluster, without ...string
 	if err != nil {
 		return Report{}, err
 	}
-	return Judge(f, without...).withStatus(s.buildStatus(ctx, f)), nil
+	return RunChecks(f, without...).withStatus(s.buildStatus(ctx, f)), nil
 }
 
 // buildStatus builds the status with the health that this command has observed. It takes the sync state from a running service
@@ -92,7 +92,7 @@ func (f Facts) unattendedReason() condition.Condition {
 		return condition.Of(condition.ServiceNotRunning, "what", changes)
 	}
 	for _, wait := range waits {
-		if wait.Who == condition.Service && !wait.Unseen() {
+		if wait.Who == condition.Service && !wait.IsUnobservable() {
 			return condition.Of(condition.ServiceNotRunning, "what", wait)
 		}
 	}

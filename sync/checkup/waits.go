@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/topology"
@@ -20,7 +20,7 @@ func (f Facts) listWaits() []condition.Condition {
 	if f.Restoring.Code != "" { // during a restore, the control plane is down on purpose
 		return append([]condition.Condition{f.Restoring}, f.leaseWaits()...)
 	}
-	if f.Plan.EndsCluster() { // the health of a cluster that is being deleted does not matter
+	if f.Plan.IsTeardown() { // the health of a cluster that is being deleted does not matter
 		return slices.Concat(f.leaseWaits(), f.deletionWaits(), f.pendingChangeWaits())
 	}
 	return slices.Concat(f.leaseWaits(), f.controlPlaneWaits(), f.listDrainWaits(), f.workerWaits(), f.rolloutWaits(), f.upgradeWaits(), f.pendingChangeWaits())
@@ -47,7 +47,7 @@ func (f Facts) deletionWaits() (all []condition.Condition) {
 // observedAdvice returns the repair advice, except for groups that could not be observed. Those are reported once, for the
 // whole control plane.
 func (f Facts) observedAdvice() []repair.Advice {
-	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.Unseen() })
+	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.IsUnobservable() })
 }
 
 // hasAdvice reports whether the repair advice already covers the group.
@@ -68,9 +68,9 @@ func (f Facts) controlPlaneWaits() []condition.Condition {
 	for _, n := range f.Control.Value.Status.Nodes {
 		switch {
 		case n.Ready() || !f.existsInAWS(n.Group) || f.hasAdvice(n.Group): // a group that does not exist yet is reported as a pending change
-		case !n.Unseen():
-			all = append(all, f.describeRecovery(n).On(n.Group))
-		case !slices.ContainsFunc(all, condition.Condition.Unseen):
+		case !n.IsUnobservable():
+			all = append(all, f.describeRecovery(n).WithSubject(n.Group))
+		case !slices.ContainsFunc(all, condition.Condition.IsUnobservable):
 			all = append(all, condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]))
 		}
 	}
@@ -85,13 +85,13 @@ func (f Facts) describeRecovery(n controlplane.Node) condition.Condition {
 	recovers := condition.Of(condition.ControlPlaneRecovers, "zone", n.Zone, "since", "", "missing", missing)
 	switch {
 	case !n.Leaving.IsZero():
-		return recovers.Begun(n.Leaving)
+		return recovers.WithSince(n.Leaving)
 	case n.Instance == "":
-		return condition.Of(condition.ControlPlaneVacant, "zone", n.Zone, "missing", missing).Begun(n.Launched)
+		return condition.Of(condition.ControlPlaneVacant, "zone", n.Zone, "missing", missing).WithSince(n.Launched)
 	case f.At.Before(n.Launched.Add(limit)):
-		return recovers.Lasting(n.Launched, n.Launched.Add(limit))
+		return recovers.WithPeriod(n.Launched, n.Launched.Add(limit))
 	}
-	return condition.Of(condition.ControlPlaneStuck, "zone", n.Zone, "missing", missing, "instance", n.Instance, "limit", limit).Begun(n.Launched)
+	return condition.Of(condition.ControlPlaneStuck, "zone", n.Zone, "missing", missing, "instance", n.Instance, "limit", limit).WithSince(n.Launched)
 }
 
 func (f Facts) existsInAWS(ref topology.Ref) bool {
@@ -110,7 +110,7 @@ func (f Facts) workerWaits() []condition.Condition {
 		newest := time.Time{}
 		for _, m := range f.State.Instances {
 			switch {
-			case m.Group != g.Ref() || m.Warm():
+			case m.Group != g.Ref() || m.IsInWarmPool():
 			case m.InService():
 				inService++
 			case m.Launched.After(newest):
@@ -120,11 +120,11 @@ func (f Facts) workerWaits() []condition.Condition {
 		if inService >= g.Min {
 			continue
 		}
-		c := condition.Of(condition.GroupShort, "group", g.Name, "count", inService, "least", g.Min).Begun(newest)
+		c := condition.Of(condition.GroupShort, "group", g.Name, "count", inService, "least", g.Min).WithSince(newest)
 		if limit := f.Cluster.Rolling[g.Ref()].RecoveryLimit(); !newest.IsZero() && f.At.Before(newest.Add(limit)) {
-			c = c.Lasting(newest, newest.Add(limit))
+			c = c.WithPeriod(newest, newest.Add(limit))
 		}
-		all = append(all, c.On(g.Ref()))
+		all = append(all, c.WithSubject(g.Ref()))
 	}
 	return all
 }
@@ -174,7 +174,7 @@ func (f Facts) countUpdatedInstances(controlPlane bool) (done, total int) {
 		}
 		change := f.Plan.Change(g.Ref())
 		members := 0
-		for _, m := range topology.Members(g.Ref(), f.State.Instances) {
+		for _, m := range topology.ActiveInstances(g.Ref(), f.State.Instances) {
 			members++
 			if !slices.ContainsFunc(change.Old, func(o diff.OldInstance) bool { return o.ID == m.ID }) {
 				done++
@@ -196,7 +196,7 @@ func (f Facts) describeGate() (text string, refusal condition.Condition) {
 	if next < 0 || f.Control.Unknown != "" {
 		return "", refusal
 	}
-	verdict := f.Control.Value.Status.MayGo(f.Steps[next].Change.Ref)
+	verdict := f.Control.Value.Status.CheckRemoval(f.Steps[next].Change.Ref)
 	zone := f.Steps[next].Zone
 	switch verdict.Answer {
 	case quorum.Proceed:

@@ -166,10 +166,10 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		}, []shownWait{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see the group's recent activity: quorate check"}}},
 		"a roll has halted": {func(f *Facts) {
 			f.notBack(time.Hour, "member b of etcd main is unhealthy")
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: awsWait("halted: us-east-1b did not recover").By(condition.Author).Begun(moment.Add(-time.Hour))}}
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: awsWait("halted: us-east-1b did not recover").WithActor(condition.Author).WithSince(moment.Add(-time.Hour))}}
 		}, []shownWait{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
 		"quorate is about to repair it": {func(f *Facts) {
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: awsWait("volume/b is still attached to instance i-0: it is detached").By(condition.Service).Lasting(time.Time{}, moment.Add(time.Minute))}}
+			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: awsWait("volume/b is still attached to instance i-0: it is detached").WithActor(condition.Service).WithPeriod(time.Time{}, moment.Add(time.Minute))}}
 		}, []shownWait{{What: "volume/b is still attached to instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
 		"several versions are to go": {func(f *Facts) {
 			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Of: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
@@ -183,7 +183,7 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 			for i := range f.Control.Value.Status.Nodes { // which are old enough to have had their time
 				n := &f.Control.Value.Status.Nodes[i]
 				n.NotReady = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", n.Zone[9:], "etcd", "main", "why", ": no route to host")}
-				f.Control.Value.Advice = append(f.Control.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).On(n.Group)})
+				f.Control.Value.Advice = append(f.Control.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).WithSubject(n.Group)})
 			}
 		}, []shownWait{
 			{What: "the control plane cannot be observed: the health of member a of etcd main is unknown: no route to host", Who: condition.Operator, Action: giveAccess},
@@ -270,7 +270,7 @@ func (k fakeKubernetes) Nodes(context.Context) (map[string]kube.Node, error) {
 
 func (fakeKubernetes) System(context.Context) (kube.System, error) { return kube.System{}, nil }
 
-func (fakeKubernetes) Rehearse(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (fakeKubernetes) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
 	return [][]kube.Obstacle{{{Pods: []string{"shop/" + groups[0].Nodes[0].Name}}}}, nil
 }
 

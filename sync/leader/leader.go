@@ -184,12 +184,12 @@ func (e *Elector) stepDown(next *lease.Lease) {
 	e.endTerm()
 }
 
-// Active reports whether this service may poll Git and post statuses. While the leader is unknown, each call tries to acquire the
+// IsActive reports whether this service may poll Git and post statuses. While the leader is unknown, each call tries to acquire the
 // lease again, and ends the term if the leader has become known.
-func (e *Elector) Active(ctx context.Context) bool {
+func (e *Elector) IsActive(ctx context.Context) bool {
 	e.acquireMu.Lock()
 	defer e.acquireMu.Unlock()
-	if e.Deposed(ctx) {
+	if e.IsDeposed(ctx) {
 		return false
 	}
 	if _, err := e.Lease(); err == nil {
@@ -217,9 +217,9 @@ func (e *Elector) Lease() (*lease.Lease, error) {
 	return e.currentLease, nil
 }
 
-// Deposed reports whether another service has taken over, in which case this one must not post or notify any more. If the lease
+// IsDeposed reports whether another service has taken over, in which case this one must not post or notify any more. If the lease
 // was not renewed in time, it blocks until the next renewal has succeeded or failed.
-func (e *Elector) Deposed(ctx context.Context) bool {
+func (e *Elector) IsDeposed(ctx context.Context) bool {
 	e.mu.Lock()
 	held := e.currentLease
 	deposed := e.deposed
@@ -227,7 +227,7 @@ func (e *Elector) Deposed(ctx context.Context) bool {
 	if held == nil || deposed {
 		return deposed
 	}
-	held.Sure(ctx)
+	held.WaitUntilKnown(ctx)
 	select {
 	case <-held.Lost():
 		return true

@@ -91,7 +91,7 @@ func (e *election) start(name, dir string, broken ...string) *service {
 		s.broken.Store(need, true)
 	}
 	s.Elector = New(Config{
-		Identity: lease.Holder{Host: name}, LeaseTime: lease.Time, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.NewTextHandler(s, nil)),
+		Identity: lease.Holder{Host: name}, LeaseTime: lease.DefaultDuration, Now: time.Now, StateDir: dir, OnStandby: func(string) {}, Log: slog.New(slog.NewTextHandler(s, nil)),
 		Open: func(context.Context, Location) (kopsstore.Notes, error) { return s, nil },
 	})
 	candidacy := Candidacy{Source: "repo", Check: s.check, Locations: func(context.Context) (map[string]Location, error) {
@@ -130,7 +130,7 @@ func (e *election) work(s *service, term *Term) {
 	s.term.Store(term)
 	defer s.term.Store(nil)
 	term.Monitor(s.check)
-	for s.Active(term.Context) && sleep(term.Context, time.Second) {
+	for s.IsActive(term.Context) && sleep(term.Context, time.Second) {
 		e.checkOneWriter()
 	}
 }

@@ -28,7 +28,7 @@ type Location struct {
 }
 
 // Store returns the URL of the state store.
-func (l Location) Store() string { return topology.Beside(l.ConfigBase) }
+func (l Location) Store() string { return topology.ParentFolder(l.ConfigBase) }
 
 // pointerFile is written to every other state store of the service. It names the store that has the lease.
 const pointerFile = "leader-location.json"
@@ -128,7 +128,7 @@ func (e *Elector) Announce(ctx context.Context, to Location) error {
 		return err
 	}
 	data, _ := json.Marshal(e.location) // a struct of strings always encodes
-	if _, err = notes.Put(ctx, e.Folder()+pointerFile, data, kopsstore.Whatever); err == nil {
+	if _, err = notes.Put(ctx, e.Folder()+pointerFile, data, kopsstore.AnyETag); err == nil {
 		e.announced.Store(to.Store(), true)
 	}
 	return err
@@ -146,7 +146,7 @@ func (e *Elector) readFile(ctx context.Context, at Location, name string) ([]byt
 
 // isConclusive reports whether a retry would find nothing more: err is nil, access is denied, or the bucket does not exist.
 func isConclusive(err error) bool {
-	_, denied := awsapi.Denied(err)
+	_, denied := awsapi.DeniedAction(err)
 	return err == nil || denied || awsapi.Code(err) == "NoSuchBucket"
 }
 

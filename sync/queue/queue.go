@@ -148,9 +148,9 @@ func (w *worker) markBlocked() {
 	q.dispatch()
 }
 
-// Blocking marks the start of a request to a cluster. The caller must call done when the request has ended. If the request takes
+// BeginBlockingCall marks the start of a request to a cluster. The caller must call done when the request has ended. If the request takes
 // more than a second, the job that ctx belongs to continues without a worker. Outside a job, it does nothing.
-func Blocking(ctx context.Context) (done func()) {
+func BeginBlockingCall(ctx context.Context) (done func()) {
 	w, inJob := ctx.Value(workerKey{}).(*worker)
 	if !inJob {
 		return func() {}

@@ -34,7 +34,7 @@ func (j *jobs) add(p Priority, names ...string) {
 			j.running[name] = end
 			j.mu.Unlock()
 			if strings.HasPrefix(name, "hung") {
-				defer Blocking(ctx)()
+				defer BeginBlockingCall(ctx)()
 			}
 			select {
 			case <-end:

@@ -31,15 +31,15 @@ type scraper struct {
 
 func newScraper(at time.Time) *scraper {
 	s := &scraper{at: at, services: []*metrics.Metrics{metrics.New("")}}
-	s.services[0].Leads(true)
+	s.services[0].SetLeader(true)
 	s.copied()
 	return s
 }
 
 // copied says that etcd was backed up just now, and that certificates are far from their end.
 func (s *scraper) copied() {
-	s.services[0].Backup(its, "main", s.at)
-	s.services[0].Certificate(its, "authority", s.at.AddDate(10, 0, 0))
+	s.services[0].SetBackupTime(its, "main", s.at)
+	s.services[0].SetCertificateExpiry(its, "authority", s.at.AddDate(10, 0, 0))
 }
 
 // reconciled hears how a reconcile ended, in a service that checks for drift every ten minutes.
@@ -156,13 +156,13 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 		"all is well":                 {func(s *scraper) { s.copied(); s.reconciled(reconcile.Result{}) }, nil},
 		"etcd is not backed up":       {func(s *scraper) { s.reconciled(reconcile.Result{}) }, []string{"QuorateBackupOld"}},
 		"it hangs":                    {func(s *scraper) { s.copied() }, []string{"QuorateNotReconciled"}},
-		"nobody leads":                {func(s *scraper) { s.services[0].Leads(false) }, []string{"QuorateNoLeader"}},
+		"nobody leads":                {func(s *scraper) { s.services[0].SetLeader(false) }, []string{"QuorateNoLeader"}},
 		"it is gone":                  {func(s *scraper) { s.services[0] = metrics.New("") }, []string{"QuorateNoLeader"}},
 		"AWS refuses the credentials": {func(s *scraper) { s.copied(); s.reconciled(reconcile.Result{Err: errors.New("refused")}) }, []string{"QuorateFailing"}},
 		"a certificate ends soon": {func(s *scraper) {
 			s.copied()
 			s.reconciled(reconcile.Result{})
-			s.services[0].Certificate(its, "api-server", s.at.AddDate(0, 0, 20))
+			s.services[0].SetCertificateExpiry(its, "api-server", s.at.AddDate(0, 0, 20))
 		}, []string{"QuorateCertificateEnds"}},
 		"a backup is corrupt": {func(s *scraper) {
 			s.copied()
@@ -179,13 +179,13 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 			s.reconciled(reconcile.Result{})
 			if len(s.services) == 1 {
 				s.services = append(s.services, metrics.New(""))
-				s.services[1].Leads(true)
+				s.services[1].SetLeader(true)
 			}
 		}, []string{"QuorateTwoLeaders"}},
 		"nobody hears of commits": {func(s *scraper) {
 			s.copied()
 			s.reconciled(reconcile.Result{})
-			s.services[0].Watch(one{})
+			s.services[0].SetSpools(one{})
 		}, []string{"QuorateStatusesUnposted"}},
 		"the audit log cannot be pushed": {func(s *scraper) {
 			s.copied()
@@ -196,7 +196,7 @@ func TestADayOfTheServiceRaisesTheAlertsThatItIsFor(t *testing.T) {
 			s.copied()
 			s.reconciled(reconcile.Result{})
 			for i := range 5 {
-				s.services[0].Called("EC2", "DescribeInstances", i == 0)
+				s.services[0].RecordAWSCall("EC2", "DescribeInstances", i == 0)
 			}
 		}, []string{"QuorateThrottled"}},
 	} {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 )
 
 func TestACertificateComesAndGoesAsADestructiveChange(t *testing.T) {

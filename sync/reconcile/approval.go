@@ -16,7 +16,7 @@ import (
 // evaluateRules asks the source's approval rules whether the plan may proceed. It returns nil if the plan has nothing to approve,
 // or if it is already refused or paused.
 func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
-	needsApproval := len(planned.Steps) > 0 || planned.Plan.Relaxes() || len(planned.Plan.Security) > 0
+	needsApproval := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
 	if !needsApproval || holdReason(Result{Planned: planned}).Code != "" {
 		return nil
 	}
@@ -29,7 +29,7 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 		Risks:     slices.Sorted(maps.Keys(planned.Plan.Risks())),
 		Destroys:  len(destructive),
 		Resources: planned.State.Topology.Len(),
-		Ends:      planned.Plan.EndsCluster(),
+		Ends:      planned.Plan.IsTeardown(),
 	})
 	return &decision
 }

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -51,7 +51,7 @@ func (p Planned) needsBackup(c desired.Cluster) bool {
 	if len(irreversible) == 0 || !hasData {
 		return false
 	}
-	if p.Plan.EndsCluster() || c.Policy.Restoring {
+	if p.Plan.IsTeardown() || c.Policy.Restoring {
 		return false
 	}
 	return p.accepted.Digest != c.Digest && !slices.ContainsFunc(irreversible, p.upgradeStarted)
@@ -61,9 +61,9 @@ func (p Planned) needsBackup(c desired.Cluster) bool {
 // lets a later commit, such as a fix, recognize an upgrade that is in progress.
 func (p Planned) upgradeStarted(c diff.Change) bool {
 	want, _ := c.Want.(topology.AutoScalingGroup)
-	wanted, known := topology.Minor(want.KubernetesVersion)
+	wanted, known := topology.MinorVersion(want.KubernetesVersion)
 	upgraded := func(role topology.Role, version string) bool {
-		minor, _ := topology.Minor(version)
+		minor, _ := topology.MinorVersion(version)
 		servesAPI := role == topology.ControlPlane || role == topology.APIServer
 		return known && minor >= wanted && servesAPI
 	}

@@ -14,7 +14,7 @@ import (
 func (n *scenario) explained() string {
 	n.Helper()
 	var text strings.Builder
-	n.must(statustext.Details(&text, access.New(n.life.access(&n.life.world)).Status(n.Context(), n.want), time.Now()))
+	n.must(statustext.WriteDetails(&text, access.New(n.life.access(&n.life.world)).Status(n.Context(), n.want), time.Now()))
 	return text.String()
 }
 

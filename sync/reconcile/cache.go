@@ -9,10 +9,10 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/awsapi"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/sync/reconcile/lease"
 )
 
@@ -52,18 +52,18 @@ func (u cacheUsage) isExpired(now time.Time, maxAge time.Duration, maxUses int) 
 	return u.uses >= maxUses || now.Sub(u.at).Abs() >= maxAge
 }
 
-// Unchanged returns the number of consecutive reconciles that changed nothing in AWS and waited for the same reason. It returns 0
+// UnchangedCount returns the number of consecutive reconciles that changed nothing in AWS and waited for the same reason. It returns 0
 // for a nil Memo.
-func (m *Memo) Unchanged() int {
+func (m *Memo) UnchangedCount() int {
 	if m == nil {
 		return 0
 	}
 	return m.unchanged
 }
 
-// Rolls reports whether a rollout is in progress, meaning that a plan for this commit has replaced instances. It returns false
+// IsRolling reports whether a rollout is in progress, meaning that a plan for this commit has replaced instances. It returns false
 // for a nil Memo.
-func (m *Memo) Rolls() bool { return m != nil && m.rolloutActive }
+func (m *Memo) IsRolling() bool { return m != nil && m.rolloutActive }
 
 // memoFor returns the request's memo if the commit, the manifests and the lease are still the same, and otherwise a new one. A
 // different lease means that another process may have changed the cluster in between.
@@ -115,10 +115,10 @@ func (r *Reconciler) runWithCache(ctx context.Context, req Request) Result {
 			result = result.WithStatus()
 			result.Status.Name = req.Cluster.Name
 			result.Cached = freshness != awsapi.FreshAll
-			result.Memo = req.Memo.update(result, freshness, attempt.Needs(), attempt.Changed(), began)
+			result.Memo = req.Memo.update(result, freshness, attempt.NeededFreshness(), attempt.Changed(), began)
 			return result
 		}
-		freshness = max(freshness+1, attempt.Needs())
+		freshness = max(freshness+1, attempt.NeededFreshness())
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 	if result.Err != nil {
 		return result, attempt, false
 	}
-	isComplete := attempt.Needs() == freshness && waitsForInstances(result)
+	isComplete := attempt.NeededFreshness() == freshness && waitsForInstances(result)
 	if freshness == awsapi.Poll {
 		isComplete = isComplete && facts.report.State == lastState // the list of instances may be old
 		for i := range result.Report.Outcomes {
@@ -174,7 +174,7 @@ func (a *cachedAttempt) isSufficient(m *Memo, p Planned) bool {
 	if a == nil {
 		return true
 	}
-	if a.Needs() != a.freshness || !p.compared || p.incomplete {
+	if a.NeededFreshness() != a.freshness || !p.compared || p.incomplete {
 		return false
 	}
 	return m.plannedChanges.containsAll(changesOf(p))
@@ -242,7 +242,7 @@ func waitsForInstances(r Result) bool {
 		return false
 	}
 	if report := r.Planned.Drift; report != nil && report.Known {
-		hasDrift := report.Fixing()+r.Planned.countReportedDrift() > 0
+		hasDrift := report.CountCorrections()+r.Planned.countReportedDrift() > 0
 		if hasDrift || r.Planned.Plan.Empty() {
 			return false // the manifests are already applied, so this is not the rollout of a commit
 		}

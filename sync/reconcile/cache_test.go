@@ -21,7 +21,7 @@ type rehearsing struct {
 	rehearsals int
 }
 
-func (r *rehearsing) Rehearse(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (r *rehearsing) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
 	r.rehearsals++
 	return make([][]kube.Obstacle, len(groups)), nil
 }
@@ -68,7 +68,7 @@ func (w *waiter) next() {
 	if repins := w.sent["UpdateAutoScalingGroup"] > 0; (repins || w.well()) && w.sent["DescribeVpcs"] == 0 {
 		w.Errorf("a repin or a success rests on cached responses: %v", w.sent)
 	}
-	advance(describing + time.Duration(w.sim.observed-observed)*observing + schedule.Backoff(betweenPasses, w.last.Memo.Unchanged()))
+	advance(describing + time.Duration(w.sim.observed-observed)*observing + schedule.Backoff(betweenPasses, w.last.Memo.UnchangedCount()))
 }
 
 func (w *waiter) until(what string, so func() bool) {

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/reconcile"
 )
 

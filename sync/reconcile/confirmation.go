@@ -42,7 +42,7 @@ func (p Planned) AwaitsConfirmation() condition.Condition {
 // the plan directly, as in quorate apply.
 func (p Planned) UnconfirmedAction() condition.Condition {
 	switch {
-	case p.Plan.EndsCluster():
+	case p.Plan.IsTeardown():
 		return condition.Condition{}
 	case p.restore.unconfirmed.Code != "":
 		return p.restore.unconfirmed
@@ -72,7 +72,7 @@ func (p Planned) unusedConfirmations() condition.Condition {
 	if len(unused) == 0 || !p.compared {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.ConfirmationUnused, "ids", printable.Shorten(printable.Some(unused, 3, ", "), maxUnusedLength))
+	return condition.Of(condition.ConfirmationUnused, "ids", printable.Shorten(printable.JoinFirst(unused, 3, ", "), maxUnusedLength))
 }
 
 // maxUnusedLength limits the list of unused IDs to the length of three valid ones. The IDs are user input, and can be of any
@@ -84,7 +84,7 @@ const maxUnusedLength = 100
 func (p *Planned) reviewHalts() {
 	p.endedHalts = map[topology.Ref]repair.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
-		halt := repair.Read(p.State.Facts.Marks[group]).Halt
+		halt := repair.ParseMarks(p.State.Facts.Marks[group]).Halt
 		if !halt.Set() || !p.compared {
 			continue
 		}
@@ -97,7 +97,7 @@ func (p *Planned) reviewHalts() {
 // Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
 func (p Planned) Halted() bool {
 	for group, tags := range p.State.Facts.Marks {
-		if repair.Read(tags).Halt.Set() && !p.endedHalts[group].Set() {
+		if repair.ParseMarks(tags).Halt.Set() && !p.endedHalts[group].Set() {
 			return true
 		}
 	}

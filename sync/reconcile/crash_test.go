@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/sync"
 
 	"github.com/google/go-cmp/cmp"
@@ -167,7 +167,7 @@ type calls struct {
 	count map[string]int
 }
 
-func (c *calls) add(a awsapi.Answer) {
+func (c *calls) add(a awsapi.RequestOutcome) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.count == nil {

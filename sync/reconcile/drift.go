@@ -31,7 +31,7 @@ func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Trac
 		return tracker, nil
 	}
 	store, err := r.cfg.Backend.ClusterStore(ctx, c)
-	tracker.Store = drift.Stored(store)
+	tracker.Store = drift.NewStateStore(store)
 	return tracker, err
 }
 
@@ -46,7 +46,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		if err != nil {
 			return err
 		}
-		tracker = &drift.Tracker{Role: drift.Preview, Store: drift.Stored(store)}
+		tracker = &drift.Tracker{Role: drift.Preview, Store: drift.NewStateStore(store)}
 	}
 	c.SecretsDigest = planned.Cluster.SecretsDigest
 	c.Topology = planned.Cluster.Topology
@@ -80,7 +80,7 @@ func (p Planned) requestedResources() (refs []topology.Ref) {
 		replacesLostVolume := mayRebuild && c.Ref.Kind == topology.KindVolume
 		mayCreate := rebuildsAll || replacesLostVolume || needed[c.Ref]
 		switch {
-		case c.Restores(), c.Member != nil && c.Has("id"):
+		case c.RestoresEtcd(), c.Member != nil && c.Has("id"):
 			refs = append(refs, c.Ref)
 		case c.Effect == diff.Create && mayCreate:
 			refs = append(refs, c.Ref)
@@ -107,7 +107,7 @@ func addDependencies(want topology.Topology, refs []topology.Ref, needed map[top
 	for _, ref := range refs {
 		if resource, isWanted := want.Get(ref); isWanted && !needed[ref] {
 			needed[ref] = true
-			addDependencies(want, topology.Needs(resource), needed)
+			addDependencies(want, topology.Dependencies(resource), needed)
 		}
 	}
 }
@@ -166,8 +166,8 @@ func (w reconcileRun) recordDriftEnd(ctx context.Context, r *Result) {
 		if err == nil && w.Source.TracksDrift() {
 			err = w.setAppliedTag(ctx, p)
 		}
-	case p.Drift.Fixing() > 0:
-		err = w.tracker.RecordCorrections(configuration, *p.Drift, r.Report.Done(), p.At)
+	case p.Drift.CountCorrections() > 0:
+		err = w.tracker.RecordCorrections(configuration, *p.Drift, r.Report.CompletedRefs(), p.At)
 	}
 	if err != nil {
 		p.Drift.SaveError = err.Error()
@@ -203,7 +203,7 @@ func (p Planned) ReportedDrift() condition.Condition {
 	if p.countReportedDrift() == 0 {
 		return condition.Condition{}
 	}
-	return p.Drift.Why(p.Cluster.Name).Begun(p.Drift.Oldest())
+	return p.Drift.Why(p.Cluster.Name).WithSince(p.Drift.Oldest())
 }
 
 // countReportedDrift counts the drifted fields that wait for a commit or a confirmation.

@@ -312,7 +312,7 @@ func groupField(name string) func(n *scenario) string {
 	return func(n *scenario) string {
 		g := n.group(name)
 		g.Instances, g.DesiredCapacity = nil, nil
-		g.Tags = slices.DeleteFunc(g.Tags, func(t asgtypes.TagDescription) bool { return topology.IsMark(*t.Key) })
+		g.Tags = slices.DeleteFunc(g.Tags, func(t asgtypes.TagDescription) bool { return topology.IsMarkTag(*t.Key) })
 		return text(g, nil)
 	}
 }

@@ -235,7 +235,7 @@ func TestAnImageReleaseIsNoDrift(t *testing.T) {
 				n.sim.region.SetCatalog(awssim.Catalog{Release: "20260901"})
 				n.commits(c.after, "after the release")
 				n.reconcile()
-				if found := n.found(); len(found) > 0 || len(n.last.Report.Done()) == 0 {
+				if found := n.found(); len(found) > 0 || len(n.last.Report.CompletedRefs()) == 0 {
 					t.Errorf("found drift in %q: %s", found, n.last.Status.SyncReason().String())
 				}
 			})

@@ -40,7 +40,7 @@ func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
 	c := req.Cluster
 	known := &result.Planned.restore
-	sighting := restore.Sighting{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
+	sighting := restore.ProbeResult{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
 	if !isWritable || result.Report.Status == nil || !known.loaded {
 		return
@@ -87,7 +87,7 @@ func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Con
 		ids := condition.Long{Whole: fmt.Sprintf(" from %s to %s", alert.PreviousID, etcd.ClusterID)}
 		why = condition.Of(condition.EtcdClusterReplaced, "ids", ids, "confirm", request.Value)
 	}
-	return why.Begun(alert.Since), false
+	return why.WithSince(alert.Since), false
 }
 
 // resetEtcdRecord clears an accepted alert from the restore log. It also clears the cluster ID if the plan creates a new etcd

@@ -8,9 +8,9 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -148,13 +148,13 @@ func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 		return true
 	}
 	resource := cmp.Or(c.Want, c.Have)
-	for _, ref := range topology.Needs(resource) {
+	for _, ref := range topology.Dependencies(resource) {
 		// A lifecycle hook is created and deleted with its group, so use the group's labels.
 		if group := plan.Change(ref); ref.Kind == topology.KindAutoScalingGroup && group.Effect == c.Effect {
 			resource = cmp.Or(group.Want, group.Have)
 		}
 	}
-	file := topology.StoreFile{Path: "instancegroup/" + topology.Labels(resource)[topology.TagGroup]}
+	file := topology.StoreFile{Path: "instancegroup/" + topology.TagsOf(resource)[topology.TagGroup]}
 	return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
 }
 

@@ -41,7 +41,7 @@ func (n *scenario) wantVersions(want ...string) {
 }
 
 // stopped reports that the roll halted, and that everything that is done about it by itself is done.
-func (n *scenario) stopped() bool { return n.last.Report.Stopped() && !n.last.Report.Acted() }
+func (n *scenario) stopped() bool { return n.last.Report.IsHaltedForAuthor() && !n.last.Report.Acted() }
 
 func TestABadImageStopsAtTheFirstZone(t *testing.T) {
 	t.Parallel()

@@ -136,11 +136,11 @@ func changesControlPlane(c diff.Change) bool {
 // plannedDowntime returns why the cluster is expected to be down: a restore, a deletion or a stop. Otherwise it returns zero.
 func plannedDowntime(r Result) condition.Condition {
 	p := r.Planned
-	deletionStarted := r.Mode == Teardown || p.Identity.DeletionBegan() || p.Gone()
+	deletionStarted := r.Mode == Teardown || p.Identity.DeletionBegan() || p.IsDeleted()
 	switch {
 	case p.Restoring().Code != "":
 		return p.Restoring()
-	case p.Plan.EndsCluster() && deletionStarted:
+	case p.Plan.IsTeardown() && deletionStarted:
 		return condition.Of(condition.ClusterEnds)
 	case p.Stopped():
 		return condition.Of(condition.ClusterStopped)
@@ -154,7 +154,7 @@ func plannedDowntime(r Result) condition.Condition {
 // them.
 func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
-		marks := repair.Read(state.Facts.Marks[group.Ref()])
+		marks := repair.ParseMarks(state.Facts.Marks[group.Ref()])
 		if !marks.From.Set() || marks.Halt.Set() {
 			continue
 		}
@@ -193,7 +193,7 @@ func (p Planner) assessHealth(ctx context.Context, f healthFacts, seen *controlp
 	if f.controlPlane != nil {
 		o = seen.Observation()
 		o.At = p.Now()
-		o.NoEtcdAccess = !p.CanProbeEtcd && !seen.Reached()
+		o.NoEtcdAccess = !p.CanProbeEtcd && !seen.HasHealthyMember()
 	}
 	o.Instances = f.instances
 	o.Groups = f.groups

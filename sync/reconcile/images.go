@@ -55,7 +55,7 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 // isRolling reports whether any group has a rollout that is in progress or halted.
 func isRolling(state actual.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
-		marks := repair.Read(tags)
+		marks := repair.ParseMarks(tags)
 		return marks.From.Set() || marks.Halt.Set()
 	})
 }
@@ -130,7 +130,7 @@ func (p Planned) describeImages(amiOf func(GroupImage) string, describe func(ami
 		}
 	}
 	for _, ami := range slices.Sorted(maps.Keys(groups)) {
-		names := condition.Long{Whole: printable.Some(groups[ami], 5, ", "), Short: printable.Count(len(groups[ami]), "group")}
+		names := condition.Long{Whole: printable.JoinFirst(groups[ami], 5, ", "), Short: printable.Count(len(groups[ami]), "group")}
 		all = append(all, describe(ami, names))
 	}
 	return all

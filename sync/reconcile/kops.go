@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Kops renders a cluster's manifests into its desired topology. [bootfiles.Furnisher] implements it.
+// Kops renders a cluster's manifests into its desired topology. [bootfiles.TopologyBuilder] implements it.
 type Kops interface {
 	// Sketch renders the topology from the manifests alone. The planner needs it first, to know what to observe in AWS.
 	Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error)

@@ -34,7 +34,7 @@ func (p *Planned) refuseUnexpectedKops() {
 // expected version is quorate.dev/kops-version or, without that annotation, the last applied version.
 func (p Planned) kopsDrift(needed string) (why condition.Condition, isNewer bool) {
 	expected := cmp.Or(p.Cluster.Policy.KopsVersion, p.accepted.KopsVersion)
-	if expected == "" || rendering.Newer(needed, expected) == expected {
+	if expected == "" || rendering.NewerVersion(needed, expected) == expected {
 		return why, false
 	}
 	if needed == p.accepted.KopsVersion { // Quorate applied this version, and a commit now asks for an older one
@@ -51,7 +51,7 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 	var why condition.Condition
 	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok && missing.Version != p.Cluster.Policy.KopsVersion {
 		var drifted bool
-		next := slices.IndexFunc(missing.Installed, func(v string) bool { return rendering.Newer(v, missing.Version) == v })
+		next := slices.IndexFunc(missing.Installed, func(v string) bool { return rendering.NewerVersion(v, missing.Version) == v })
 		if why, drifted = p.kopsDrift(missing.Version); drifted {
 			p.KopsDrift = why
 		} else if next >= 0 {

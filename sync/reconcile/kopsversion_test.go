@@ -24,7 +24,7 @@ type installedKops struct {
 
 func (k *installedKops) Render(ctx context.Context, version string, r rendering.Request) (rendering.Result, error) {
 	if len(r.Store) > 0 { // a sketch has no store, and goes by the default kops
-		if version = cmp.Or(rendering.Newer(version, k.stored), kopsbin.DefaultVersion); !slices.Contains(k.versions, version) {
+		if version = cmp.Or(rendering.NewerVersion(version, k.stored), kopsbin.DefaultVersion); !slices.Contains(k.versions, version) {
 			return rendering.Result{}, fmt.Errorf("render: %w", &kopsbin.NotFoundError{Version: version, Installed: k.versions})
 		}
 	}
@@ -38,7 +38,7 @@ func TestAnotherKopsIsRefusedUntilItIsAskedForAndRepairsGoOn(t *testing.T) {
 	simulate(t, func(t *testing.T) {
 		n := newScenario(t, small)
 		n.life.askPlainKops(t, n.want.Region)
-		furnisher := n.life.kops.(bootfiles.Furnisher)
+		furnisher := n.life.kops.(bootfiles.TopologyBuilder)
 		kops := &installedKops{Renderer: furnisher.Renderer, versions: []string{"1.36.2"}}
 		furnisher.Renderer = kops
 		n.life.kops = furnisher

@@ -27,7 +27,7 @@ func (p *Planner) UseLiveFacts(ctx context.Context, live LiveFacts) {
 	if _, err := live.OpenAPI(ctx); !errors.Is(err, ErrNoKubernetes) {
 		p.Kubernetes = lazyKubernetes(live.OpenAPI)
 	}
-	if seen := live.ControlPlane; seen != nil && seen.Reached() {
+	if seen := live.ControlPlane; seen != nil && seen.HasHealthyMember() {
 		p.Status = func(context.Context, desired.Cluster, topology.Bindings) (controlplane.Status, error) {
 			return *seen, nil
 		}
@@ -46,10 +46,10 @@ func (open lazyKubernetes) Nodes(ctx context.Context) (map[string]kube.Node, err
 	return api.Nodes(ctx)
 }
 
-func (open lazyKubernetes) Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (open lazyKubernetes) DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
 	api, err := open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return api.Rehearse(ctx, groups)
+	return api.DryRunDrain(ctx, groups)
 }

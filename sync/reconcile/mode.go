@@ -33,11 +33,11 @@ func decideMode(r Result, writable bool) (Mode, condition.Condition) {
 	switch {
 	case !writable, r.Decision != nil && r.Decision.Reason.Code == condition.PlanUnconfirmed:
 		return PlanOnly, reason
-	case reason.Code == "" && p.Plan.EndsCluster():
+	case reason.Code == "" && p.Plan.IsTeardown():
 		return Teardown, reason
 	case reason.Code == "":
 		return Apply, reason
-	case len(p.Identity.Refused) > 0, p.Plan.EndsCluster() && p.Identity.DeletionBegan():
+	case len(p.Identity.Refused) > 0, p.Plan.IsTeardown() && p.Identity.DeletionBegan():
 		return PlanOnly, reason // parts of the cluster are gone, so a repair cannot make it healthy
 	}
 	return FinishInFlight, reason
@@ -62,9 +62,9 @@ func holdReason(r Result) condition.Condition {
 // position, as quorate validate prints it.
 func describeRefusal(c diff.Change) condition.Condition {
 	if c.Ref.Kind == topology.KindManifest {
-		return c.Reason.On(c.Ref).Prefix(c.Ref.Name + ": ")
+		return c.Reason.WithSubject(c.Ref).Prefix(c.Ref.Name + ": ")
 	}
-	return c.Reason.On(c.Ref).Prefix(c.Ref.String() + ": ")
+	return c.Reason.WithSubject(c.Ref).Prefix(c.Ref.String() + ": ")
 }
 
 // pauseCondition returns a condition if the cluster is paused, by annotation or by quorate pause, and otherwise zero.

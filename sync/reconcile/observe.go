@@ -123,7 +123,7 @@ func (p *Planned) addObservation(observed Planned) {
 	if !p.restore.loaded {
 		p.restore = observed.restore
 	}
-	if p.State.Topology.Len() == 0 && !p.Plan.EndsCluster() {
+	if p.State.Topology.Len() == 0 && !p.Plan.IsTeardown() {
 		p.Cluster = observed.Cluster
 		p.State = observed.State
 		p.At = observed.At

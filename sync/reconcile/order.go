@@ -39,7 +39,7 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	// A group whose rollout has started stays first, whatever a later commit adds.
 	for _, c := range planned.Plan.Changes {
 		group := statuses[c.Ref]
-		group.Unfinished = repair.Read(planned.State.Facts.Marks[c.Ref]).From.Set()
+		group.Unfinished = repair.ParseMarks(planned.State.Facts.Marks[c.Ref]).From.Set()
 		group.Begun = group.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
 			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !nodeInfo.byInstance[m.ID].Draining.IsZero())
 		})
@@ -67,7 +67,7 @@ func (p Planner) observeStatus(ctx context.Context, planned Planned) (seen contr
 	switch {
 	case err != nil:
 		return seen, fmt.Sprintf("the control plane cannot be observed: %v", err)
-	case !seen.Reached():
+	case !seen.HasHealthyMember():
 		return seen, "no member of etcd can be reached from here; that needs --keys-from-state, and access to Kubernetes or a --proxy"
 	}
 	return seen, ""

@@ -131,7 +131,7 @@ func (a annotated) Nodes(context.Context) (map[string]kube.Node, error) {
 	return map[string]kube.Node{a.instance: {Instance: a.instance, Marked: true}}, a.err
 }
 
-func (annotated) Rehearse(context.Context, []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (annotated) DryRunDrain(context.Context, []kube.NodeGroup) ([][]kube.Obstacle, error) {
 	return nil, nil
 }
 

@@ -27,7 +27,7 @@ func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topo
 		files = append(files, desired.File{Name: f.path, Data: []byte(f.content)})
 		inventory = append(inventory, topology.StoreFile{Path: f.path}.Ref().String())
 	}
-	clusters, _ := desired.BuildIn(c.StateStore(), files, nil)
+	clusters, _ := desired.BuildWithStore(c.StateStore(), files, nil)
 	if len(clusters) != 1 {
 		return nil, nil // without proof of ownership, nothing is deleted
 	}

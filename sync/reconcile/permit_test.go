@@ -225,12 +225,12 @@ func TestAPauseDuringAReconcileStopsTheNextDisruption(t *testing.T) {
 				n.sim.region.SetIntercept(func(call awssim.Call) awssim.Fate {
 					recordsDeletion := call.Operation == "PutObject" ||
 						call.Operation == "CreateTags" && strings.Contains(string(call.Body), url.QueryEscape(topology.TagApplied))
-					if awsapi.Mutating(call.Operation) && !recordsDeletion {
+					if awsapi.IsMutating(call.Operation) && !recordsDeletion {
 						t.Errorf("the teardown called %s", call.Operation)
 					}
 					return awssim.Proceed
 				})
-				if n.reconciles(3); !n.last.Planned.Plan.EndsCluster() {
+				if n.reconciles(3); !n.last.Planned.Plan.IsTeardown() {
 					t.Fatalf("no teardown is planned: %s", n.last.Status.SyncReason().String())
 				}
 				n.sim.region.SetIntercept(nil)

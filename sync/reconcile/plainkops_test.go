@@ -49,7 +49,7 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 		version := kubernetesVersion.FindStringSubmatch(r.Manifests[0])[1]
 		made.Files = map[string]string{
 			"addons/karpenter.sh/a.yaml": "userData: " + version + "\n", "igconfig/node/pool/nodeupconfig.yaml": "KubernetesVersion: " + version + "\n",
-			topology.Channel: "spec:\n  addons:\n  - id: a\n    manifest: karpenter.sh/a.yaml\n    manifestHash: " + version + "\n",
+			topology.BootstrapChannel: "spec:\n  addons:\n  - id: a\n    manifest: karpenter.sh/a.yaml\n    manifestHash: " + version + "\n",
 		}
 	}
 	return made, nil
@@ -59,7 +59,7 @@ func (k plainKops) Render(ctx context.Context, version string, r rendering.Reque
 func (l *life) askPlainKops(t testing.TB, region string) {
 	t.Helper()
 	clients := l.clients(t, region, nil)
-	l.kops = bootfiles.Furnisher{
+	l.kops = bootfiles.TopologyBuilder{
 		Renderer: plainKops{sketchtest.New(t)},
 		Stores:   kopsstore.NewBuckets(region, func(context.Context, string) (awsapi.Clients, error) { return clients, nil }),
 		Account:  func(context.Context) (bootfiles.Account, error) { return bootfiles.Account{}, nil },

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/desired/channel"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/awsapi"
 	"github.com/quorate/quorate/internal/confirm"
 	"github.com/quorate/quorate/internal/durable"
@@ -26,7 +27,6 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 	"github.com/quorate/quorate/internal/prices"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/reconcile/backups"
 	"github.com/quorate/quorate/sync/reconcile/bootfiles"
 	"github.com/quorate/quorate/sync/reconcile/drift"
@@ -46,7 +46,7 @@ type Planner struct {
 	// Prefetch is [bootfiles.Furnisher.Prefetch]. It is nil if Kops has another implementation.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
-	Cache durable.SealedCache
+	Cache durable.EncryptedCache
 	// RenderCache is nil if the implementation of Kops has no cache.
 	RenderCache RenderCache
 	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
@@ -73,7 +73,7 @@ type Planner struct {
 	// for etcd.
 	Status       Status
 	CanProbeEtcd bool
-	// KeyARN resolves a KMS key alias; see [actual.KeyARN].
+	// KeyARN resolves a KMS key alias; see [actual.ResolveKeyAlias].
 	KeyARN func(ctx context.Context, alias string) (string, error)
 	// Watcher compares a cluster's health with a [Baseline].
 	Watcher apply.Watcher
@@ -225,7 +225,7 @@ func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster,
 // cost.
 func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
 	if planned.compared {
-		planned.Plan.Relax(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
+		planned.Plan.RecordRelaxedSettings(planned.Cluster.Topology, c.Rolling, planned.accepted.Rolling)
 		planned.classifySecurity(c)
 	}
 	if err := p.planRestore(ctx, c, planned); err != nil {
@@ -434,7 +434,7 @@ func refusedPlan(c desired.Cluster, r bootfiles.RefusalError) diff.Plan {
 
 // targetTopology returns the topology that exists once the plan is applied.
 func (p Planned) targetTopology() topology.Topology {
-	if p.Plan.EndsCluster() {
+	if p.Plan.IsTeardown() {
 		return topology.Topology{}
 	}
 	return p.Cluster.Topology
@@ -466,10 +466,10 @@ var kindsFoundByName = map[topology.Kind]bool{
 func ScopeOf(c desired.Cluster) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), Spelled: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
-		if topology.Owner(r) == topology.Shared {
+		if topology.OwnershipOf(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
 		}
-		if topology.Owner(r) == topology.Owned && kindsFoundByName[ref.Kind] {
+		if topology.OwnershipOf(r) == topology.Owned && kindsFoundByName[ref.Kind] {
 			scope.Named = append(scope.Named, ref)
 		}
 		if record, ok := r.(topology.DNSRecord); ok {
@@ -521,7 +521,7 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		out.Warnings = append(out.Warnings, unused.String())
 	}
 	out.Risk = p.Plan.Risk()
-	out.DeletesCluster = p.Plan.EndsCluster()
+	out.DeletesCluster = p.Plan.IsTeardown()
 	out.Blockers = p.listBlockers()
 	if why := p.AwaitsConfirmation(); why.Code != "" {
 		out.Blockers = slices.Concat([]string{why.Cause()}, out.Blockers)

@@ -23,7 +23,7 @@ func (p Planner) startPrefetch(ctx context.Context, c desired.Cluster) (wait fun
 	var reads sync.WaitGroup
 	if c.ConfigBase != "" { // planning reports a missing configBase later
 		reads.Go(func() {
-			got.err = awsapi.Together(func() error {
+			got.err = awsapi.RunConcurrently(func() error {
 				got.identity = p.Identity.Prefetch(awsapi.WithConfiguration(ctx), c)
 				return nil
 			}, func() (err error) {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -80,7 +80,7 @@ func toPreflightChanges(plan diff.Plan) []preflight.Change {
 		for _, f := range c.Fields {
 			change.Fields = append(change.Fields, f.Path)
 		}
-		if c.Restores() {
+		if c.RestoresEtcd() {
 			continue
 		}
 		switch c.Effect {

@@ -218,7 +218,7 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w reconcileRun, 
 
 // saveRecords writes the drift history, the identity, the settings and the audit record before anything is changed.
 func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
-	if !r.Planned.compared && !r.Planned.Plan.EndsCluster() {
+	if !r.Planned.compared && !r.Planned.Plan.IsTeardown() {
 		return nil // kops refused the manifests
 	}
 	if err := w.recordDriftStart(ctx, r); err != nil {

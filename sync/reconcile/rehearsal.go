@@ -17,7 +17,7 @@ import (
 // Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
-	Rehearse(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
 }
 
 // listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
@@ -66,7 +66,7 @@ func (p Planner) rehearseDrains(ctx context.Context, planned *Planned, n nodeLis
 	var undrained, names []string
 	var groups []kube.NodeGroup
 	for _, change := range planned.Plan.WithAddonRolls().Changes {
-		group, ok := change.Drains()
+		group, ok := change.DrainedGroup()
 		switch replaced := n.replacedBy(change); {
 		case !ok || group.Role == topology.ControlPlane || group.Role == topology.Bastion:
 		case p.Kubernetes == nil:
@@ -104,7 +104,7 @@ func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []st
 	if len(groups) == 0 {
 		return
 	}
-	found, err := api.Rehearse(ctx, groups)
+	found, err := api.DryRunDrain(ctx, groups)
 	if err != nil {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("whether the instances of %s can be drained is unknown: %v", strings.Join(names, ", "), err))
 		return

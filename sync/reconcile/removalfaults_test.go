@@ -136,7 +136,7 @@ func playRemoval(n *scenario, reason removalReason, fault removalFault) {
 // hasRolledBack is the end of a rollback: the halt stays, but no failed instance does.
 func (n *scenario) hasRolledBack(reason removalReason) bool {
 	return reason.name == "rollback" && n.stopped() && !slices.ContainsFunc(n.last.Planned.State.Instances, func(m topology.Instance) bool {
-		return m.InstanceType == "m5.large" && !m.Gone()
+		return m.InstanceType == "m5.large" && !m.IsGone()
 	})
 }
 

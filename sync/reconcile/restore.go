@@ -59,7 +59,7 @@ func (p Planned) WasRestored() bool { return p.restore.log.Has(p.Cluster.Policy.
 // Restoring returns a condition if a restore is in progress, and otherwise zero.
 func (p Planned) Restoring() condition.Condition {
 	if last := p.LastRestore(); last.InProgress() {
-		return condition.Of(condition.RestoreInProgress, "backup", last.Backups[0].Name).Begun(last.Started)
+		return condition.Of(condition.RestoreInProgress, "backup", last.Backups[0].Name).WithSince(last.Started)
 	}
 	return condition.Condition{}
 }
@@ -295,7 +295,7 @@ func (p Planner) QueueRestore(ctx context.Context, planned *Planned, confirmComm
 			// Record the refusal, or every reconcile would download the backup again.
 			planned.restore.newRefusals = map[string]condition.Condition{next.Confirmation: refusal}
 		}
-		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.Restores() })
+		planned.Steps = slices.DeleteFunc(planned.Steps, func(s order.Step) bool { return s.Change.RestoresEtcd() })
 		return nil
 	}
 	current, err := p.loadStored(ctx, c) // reload, because the verification may have taken minutes
@@ -382,7 +382,7 @@ func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmat
 
 // decideRestore queues the requested restore if the plan may proceed, and records the IDs that are refused.
 func (w reconcileRun) decideRestore(ctx context.Context, r *Result) error {
-	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.EndsCluster() {
+	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.IsTeardown() {
 		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {
 			return err
 		}

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/quorate/quorate/apply/disruption"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/preflight"
 	"github.com/quorate/quorate/topology"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/confirm"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/reconcile/lease"
@@ -58,7 +58,7 @@ func (r Result) WithStatus() Result {
 		Notices:  append(p.Notices(), listRegressions(r.Report, r.Status.Health)...),
 		Images:   p.countImages(),
 		Stopped:  p.Stopped(),
-		Gone:     r.Err == nil && p.Gone(),
+		Gone:     r.Err == nil && p.IsDeleted(),
 		Awaits:   p.karpenterWait(),
 		Summary:  buildSummary(p, r.Report),
 	}
@@ -120,7 +120,7 @@ func (p Planned) describeDrift() status.Drift {
 	}
 	return status.Drift{
 		Known:       p.Drift.Known,
-		Correcting:  p.Drift.Known && p.Drift.Fixing() > 0,
+		Correcting:  p.Drift.Known && p.Drift.CountCorrections() > 0,
 		Reported:    p.ReportedDrift(),
 		Uncorrected: p.Drift.Blocked,
 	}

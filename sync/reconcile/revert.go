@@ -49,22 +49,22 @@ func (p Planner) isUnlaunchedUpgrade(ctx context.Context, want topology.Topology
 
 // runsAtMost reports whether the instance is known to run the group's desired minor version or an older one.
 func runsAtMost(m topology.Instance, want topology.AutoScalingGroup) bool {
-	if _, known := topology.Minor(m.KubernetesVersion); known {
+	if _, known := topology.MinorVersion(m.KubernetesVersion); known {
 		return !isNewerMinor(m.KubernetesVersion, want.KubernetesVersion)
 	}
 	return m.Template == want.Template
 }
 
 func isNewerMinor(version, than string) bool {
-	a, aKnown := topology.Minor(version)
-	b, bKnown := topology.Minor(than)
+	a, aKnown := topology.MinorVersion(version)
+	b, bKnown := topology.MinorVersion(than)
 	return aKnown && bKnown && a > b
 }
 
 // lastOldVersionLaunch returns the time up to which the group is known to have launched only the older version, or the zero time.
 // It assumes that all current instances run the older version.
 func lastOldVersionLaunch(group topology.Ref, state actual.State) time.Time {
-	limit := repair.Read(state.Facts.Marks[group]).From.At
+	limit := repair.ParseMarks(state.Facts.Marks[group]).From.At
 	for _, m := range state.Instances {
 		if launched := m.Launched.Add(launchSkew); m.Group == group && launched.After(limit) {
 			limit = launched

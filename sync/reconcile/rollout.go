@@ -8,10 +8,10 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -38,7 +38,7 @@ func describeRollout(p Planned) render.Rollout {
 		for _, ref := range step.After {
 			elapsed = max(elapsed, stepEnds[ref])
 		}
-		if group, ok := step.Change.Drains(); ok && !p.Cluster.Policy.Stopped {
+		if group, ok := step.Change.DrainedGroup(); ok && !p.Cluster.Policy.Stopped {
 			s := p.describeStage(step, group)
 			if group.Role == topology.ControlPlane {
 				s.Margins = voters.marginsWithout(group.Ref())
@@ -61,22 +61,22 @@ func describeRollout(p Planned) render.Rollout {
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
-	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.Going{}, Order: step.Why, Gate: describeGate(group)}
+	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.Why, Gate: describeGate(group)}
 	for _, m := range step.Change.Old {
-		if m.Warm() {
+		if m.IsInWarmPool() {
 			s.Warm++
 		} else {
-			s.Instances = append(s.Instances, render.Going{ID: m.ID, Zone: m.Zone, Why: m.Why})
+			s.Instances = append(s.Instances, render.OutgoingInstance{ID: m.ID, Zone: m.Zone, Why: m.Why})
 		}
 	}
-	slices.SortFunc(s.Instances, func(a, b render.Going) int {
+	slices.SortFunc(s.Instances, func(a, b render.OutgoingInstance) int {
 		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ID, b.ID))
 	})
 	each, samples := medianReadyDuration(p.State.Instances, group.Role)
 	limits := p.Cluster.Rolling[group.Ref()]
-	s.Each = render.Seconds(each)
+	s.Each = render.RoundToSeconds(each)
 	s.Learned = samples
-	s.Within = render.Seconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
+	s.Within = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	batches := len(s.Instances)
 	if group.Role != topology.ControlPlane {
 		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
@@ -102,10 +102,10 @@ func medianReadyDuration(instances []topology.Instance, role topology.Role) (typ
 
 // estimatePace returns how many instances of a group are replaced at a time, and how many batches that takes.
 func (p Planned) estimatePace(c diff.Change, limits topology.RollingUpdate, outdated int) (pace *render.Pace, batches int) {
-	members := topology.Members(c.Ref, p.State.Instances)
-	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.Among(c.Old, m) })
+	members := topology.ActiveInstances(c.Ref, p.State.Instances)
+	hasUpdatedInstance := slices.ContainsFunc(members, func(m topology.Instance) bool { return m.InService() && !diff.ContainsInstance(c.Old, m) })
 	pace = &render.Pace{SurgeOnly: limits.SurgeOnly}
-	pace.Surge, pace.Unavailable = limits.Pace(len(members))
+	pace.Surge, pace.Unavailable = limits.SurgeAndUnavailable(len(members))
 	if pace.SurgeOnly {
 		return pace, 0 // the operator terminates the instances, so the duration is unknown
 	}
@@ -135,7 +135,7 @@ func describeGateVerdict(seen *controlplane.Status, group topology.Ref, first bo
 	if seen == nil || !first {
 		return ""
 	}
-	verdict := seen.MayGo(group)
+	verdict := seen.CheckRemoval(group)
 	if verdict.Answer == quorum.Proceed {
 		return render.GateOpen
 	}
@@ -172,7 +172,7 @@ func observedVoters(seen controlplane.Status) etcdVoters {
 func desiredVoters(want topology.Topology) etcdVoters {
 	all := etcdVoters{source: "members as the manifest wants them, all taken for healthy: etcd was not asked"}
 	unattached := func(topology.Volume) topology.Ref { return topology.Ref{} }
-	for group, volumes := range topology.SeatsOf(want, unattached) {
+	for group, volumes := range topology.EtcdVolumesByGroup(want, unattached) {
 		for _, v := range volumes {
 			all.voters = append(all.voters, voter{v.EtcdCluster, group, true})
 		}

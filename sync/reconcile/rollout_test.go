@@ -9,9 +9,9 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/order"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/apply/quorum"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/topology"
 )

@@ -271,7 +271,7 @@ func (g *sim) Drain(_ context.Context, node kube.Node, pace kube.DrainOptions) (
 		g.draining[node.Instance] = time.Now()
 	}
 	if g.budget && pace.ForceAfter == 0 && !pace.Unmanaged && !pace.DisableEviction {
-		return kube.Progress{Blocked: []kube.Blocked{{}}}, nil
+		return kube.Progress{Blocked: []kube.BlockedPod{{}}}, nil
 	}
 	return kube.Progress{}, nil
 }
@@ -290,7 +290,7 @@ func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
 	ids := slices.Sorted(maps.Keys(g.booted))
 	g.mu.Unlock()
 	for _, id := range ids {
-		for _, component := range kube.Components {
+		for _, component := range kube.ControlPlaneComponents {
 			pods = append(pods, kube.Pod{Node: id, Component: component, Ready: true})
 		}
 	}

@@ -45,7 +45,7 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s storedSta
 		return s, err
 	}
 	var failed [3]error // only the first is returned, because they usually share a cause
-	panicErr := awsapi.Together(func() error {
+	panicErr := awsapi.RunConcurrently(func() error {
 		s.accepted, _, failed[0] = AcceptedSettings(awsapi.WithConfiguration(ctx), store)
 		// Accepted manifests have already been checked. Repairs without a plan have no Identity, and use only accepted settings.
 		if failed[0] == nil && p.Identity != nil && s.accepted.Digest != c.Digest {

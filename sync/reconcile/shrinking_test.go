@@ -143,7 +143,7 @@ func TestAGroupThatIsRemovedInTheMiddleOfItsRollLeavesNoDetachedInstance(t *test
 		n.commits(small[:at]+others, "without nodes")
 		n.until("the group is gone", 2*time.Hour, n.well)
 		for _, m := range n.last.Planned.State.Instances {
-			if m.Group.IsZero() && !m.Gone() {
+			if m.Group.IsZero() && !m.IsGone() {
 				t.Errorf("instance %s runs on, and belongs to no group", m.ID)
 			}
 		}

@@ -27,8 +27,8 @@ func buildSummary(p Planned, report apply.Report) string {
 		return "applied " + p.Render().Summary() + "; checking again"
 	case len(p.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
 		return commitstatus.Describe(p.DeregisteredImages()[0])
-	case p.Gone():
-		return p.Ended() + "; remove the folder"
+	case p.IsDeleted():
+		return p.DescribeLeftovers() + "; remove the folder"
 	}
 	text := fmt.Sprintf("%d resources as the manifest says", p.State.Topology.Len())
 	if p.Stopped() {
@@ -65,7 +65,7 @@ func describeCaveats(p Planned, report apply.Report) string {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
 	}
 	if warnings := report.Health.Warnings; len(warnings) > 0 {
-		text += "; was already failing: " + printable.Some(warnings, 1, ", ")
+		text += "; was already failing: " + printable.JoinFirst(warnings, 1, ", ")
 	}
 	switch newer := p.newerImages(); {
 	case len(newer) == 0:
@@ -91,13 +91,13 @@ func describeEtcdUsage(report apply.Report) (text string) {
 	return text
 }
 
-// Gone reports whether the cluster's deletion is complete.
-func (p Planned) Gone() bool {
-	return p.Plan.EndsCluster() && p.Plan.Empty() && len(p.Plan.Instances) == 0
+// IsDeleted reports whether the cluster's deletion is complete.
+func (p Planned) IsDeleted() bool {
+	return p.Plan.IsTeardown() && p.Plan.Empty() && len(p.Plan.Instances) == 0
 }
 
-// Ended describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
-func (p Planned) Ended() string {
+// DescribeLeftovers describes what remains of a deleted cluster: etcd snapshots and other leftover resources.
+func (p Planned) DescribeLeftovers() string {
 	snapshots := 0
 	others := []string{}
 	for _, l := range p.State.Leftovers {
@@ -109,7 +109,7 @@ func (p Planned) Ended() string {
 	}
 	text := fmt.Sprintf("deleted; %d snapshots of its etcd volumes are kept", snapshots)
 	if len(others) > 0 {
-		text += "; left to you: " + printable.Some(others, 3, "; ")
+		text += "; left to you: " + printable.JoinFirst(others, 3, "; ")
 	}
 	return text
 }

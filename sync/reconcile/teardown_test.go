@@ -128,7 +128,7 @@ func TestWhatKubernetesMadeIsNamedAndLeftWhenItsClusterEnds(t *testing.T) {
 		_, err = o.EC2.DeleteSecurityGroup(t.Context(), &ec2.DeleteSecurityGroupInput{GroupId: group.GroupId})
 		o.must(err)
 		end := l.until(t, g, c, gone)
-		told := end.Planned.Ended()
+		told := end.Planned.DescribeLeftovers()
 		if !strings.HasPrefix(told, "deleted; 6 snapshots of its etcd volumes are kept; left to you: ") ||
 			!strings.Contains(told, "volume "+*volume.VolumeId) || !strings.Contains(told, "volume "+*outlived.VolumeId) {
 			t.Errorf("the end is told as %q, want both volumes in it", told)

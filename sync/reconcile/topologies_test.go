@@ -51,7 +51,7 @@ func (l *life) until(t *testing.T, g *sim, c desired.Cluster, enough func(reconc
 }
 
 func made(r reconcile.Result) bool { return r.Planned.Plan.Empty() }
-func gone(r reconcile.Result) bool { return r.Planned.Gone() }
+func gone(r reconcile.Result) bool { return r.Planned.IsDeleted() }
 
 var (
 	networkCIDR = regexp.MustCompile(`networkCIDR: (\S+)`)

@@ -24,7 +24,7 @@ func runs(instances []topology.Instance) string {
 	masters, workers := map[string]string{}, map[string]bool{}
 	for _, m := range instances {
 		switch {
-		case m.Gone(), m.Group.IsZero() && m.Detached.IsZero():
+		case m.IsGone(), m.Group.IsZero() && m.Detached.IsZero():
 		case m.Role == topology.ControlPlane:
 			masters[m.Zone] = m.KubernetesVersion
 		case m.Role == topology.Worker:
@@ -54,7 +54,7 @@ spec: {role: Node, manager: Karpenter, image: ami-0123456789abcdef0, subnets: [u
 func karpenters(t *testing.T, have topology.Topology) []topology.Instance {
 	t.Helper()
 	addon, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: "addons/karpenter.sh/a.yaml"}.Ref())
-	channel, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: topology.Channel}.Ref())
+	channel, _ := topology.Find[topology.StoreFile](have, topology.StoreFile{Path: topology.BootstrapChannel}.Ref())
 	version := topology.BootVersion(addon.With)
 	if version == "" || !strings.Contains(addon.Content, version) || !strings.Contains(channel.Content, version) {
 		t.Fatalf("nodes boot %q, and the addon and the channel say:\n%s%s", version, addon.Content, channel.Content)
@@ -106,7 +106,7 @@ func holdSkew(t *testing.T, instances []topology.Instance, last map[string]int) 
 	least, most, kubelet := 99, 0, []int{99, 0}
 	for _, m := range instances {
 		var minor int
-		if _, err := fmt.Sscanf(m.KubernetesVersion, "1.%d.", &minor); err != nil || m.Gone() {
+		if _, err := fmt.Sscanf(m.KubernetesVersion, "1.%d.", &minor); err != nil || m.IsGone() {
 			continue
 		}
 		if m.Role == topology.Worker {

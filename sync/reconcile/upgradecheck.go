@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// UpgradeAPI is what a plan reads from a cluster before a minor upgrade; [kube.Ports] implements it.
+// UpgradeAPI is what a plan reads from a cluster before a minor upgrade; [kube.PortForwarder] implements it.
 type UpgradeAPI interface {
 	Kubernetes
 	ReadDeprecations(ctx context.Context, instances []string) kube.Deprecations
@@ -35,7 +35,7 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *P
 	}
 	ctx, cancel := context.WithTimeout(ctx, upgradeCheckTimeout)
 	defer cancel()
-	wanted, _ := topology.Minor(c.KubernetesVersion)
+	wanted, _ := topology.MinorVersion(c.KubernetesVersion)
 	api, err := p.OpenUpgradeAPI(ctx)
 	if err = cmp.Or(err, nodeInfo.err); err != nil {
 		planned.Warnings = append(planned.Warnings, fmt.Sprintf("whether APIs that Kubernetes 1.%d removes are in use, and whether disruption budgets would block the upgrade, is unknown: %v", wanted, err))
@@ -46,7 +46,7 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *P
 	for _, m := range planned.State.Instances {
 		node, joined := nodeInfo.byInstance[m.ID]
 		switch {
-		case m.Gone() || m.Warm():
+		case m.IsGone() || m.IsInWarmPool():
 		case m.Role == topology.ControlPlane || m.Role == topology.APIServer:
 			servers = append(servers, m.ID)
 		case m.Role == topology.Worker && joined && !m.Group.IsZero():
@@ -67,7 +67,7 @@ func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *P
 // API servers could not be queried.
 func describeRemovedAPIs(d kube.Deprecations, wanted, servers int) (warnings []string) {
 	for _, api := range d.APIs {
-		if removed, known := topology.Minor(api.RemovedRelease); known && removed <= wanted {
+		if removed, known := topology.MinorVersion(api.RemovedRelease); known && removed <= wanted {
 			warnings = append(warnings, fmt.Sprintf("Kubernetes %s removes %s, which is still in use; migrate its clients first (the API server's audit log marks their requests with k8s.io/deprecated)", api.RemovedRelease, api.Name))
 		}
 	}

@@ -50,7 +50,7 @@ type upgradePath struct {
 func intermediateMinors(want desired.Cluster, have topology.Topology, instances []topology.Instance) (minors []int, upgrade bool) {
 	path := upgradePath{have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
 	path.scanAPIServers()
-	wanted, known := topology.Minor(want.KubernetesVersion)
+	wanted, known := topology.MinorVersion(want.KubernetesVersion)
 	if !known || path.oldest >= wanted {
 		return nil, false
 	}
@@ -92,7 +92,7 @@ func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, min
 func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []topology.Instance) (desired.Cluster, *diff.UpgradeStep, map[topology.Ref]string) {
 	path := upgradePath{want: want, have: have, instances: instances, oldest: math.MaxInt, maxNext: math.MaxInt}
 	var known bool
-	if path.wanted, known = topology.Minor(want.KubernetesVersion); !known {
+	if path.wanted, known = topology.MinorVersion(want.KubernetesVersion); !known {
 		return want, nil, nil
 	}
 	path.scanAPIServers()
@@ -106,7 +106,7 @@ func nextUpgradeStep(want desired.Cluster, have topology.Topology, instances []t
 	if to == path.wanted {
 		return want, path.upgradeStep(to), path.deferredGroups(to)
 	}
-	at, problems := want.At(path.stepVersion(to))
+	at, problems := want.WithKubernetesVersion(path.stepVersion(to))
 	if len(problems) > 0 {
 		return want, nil, nil
 	}
@@ -124,7 +124,7 @@ func (path *upgradePath) scanAPIServers() {
 		members := path.activeInstances(group.Ref())
 		mustStay := len(members) == 0
 		for _, m := range members {
-			minor, known := topology.Minor(m.KubernetesVersion)
+			minor, known := topology.MinorVersion(m.KubernetesVersion)
 			if !known {
 				mustStay = true
 				continue
@@ -134,7 +134,7 @@ func (path *upgradePath) scanAPIServers() {
 			path.maxNext = min(path.maxNext, minor+1)
 			path.running = append(path.running, m.KubernetesVersion)
 		}
-		if minor, known := topology.Minor(group.KubernetesVersion); known && mustStay {
+		if minor, known := topology.MinorVersion(group.KubernetesVersion); known && mustStay {
 			path.oldest = min(path.oldest, minor)
 			path.maxNext = min(path.maxNext, minor)
 			path.running = append(path.running, group.KubernetesVersion)
@@ -146,7 +146,7 @@ func (path *upgradePath) scanAPIServers() {
 func (path upgradePath) activeInstances(group topology.Ref) []topology.Instance {
 	return slices.DeleteFunc(slices.Clone(path.instances), func(m topology.Instance) bool {
 		isMember := m.Group == group || m.Detached == group
-		return !isMember || m.Gone() || m.Warm()
+		return !isMember || m.IsGone() || m.IsInWarmPool()
 	})
 }
 
@@ -161,7 +161,7 @@ func (path upgradePath) anyKubeletLags(minor int) bool {
 // given minor version. Without access to Kubernetes, the nodes are assumed to run the version in the state store.
 func (path upgradePath) karpenterLags(minor int) bool {
 	isTooOld := func(version string) bool {
-		kubeletMinor, known := topology.Minor(version)
+		kubeletMinor, known := topology.MinorVersion(version)
 		return known && minor-kubeletMinor > maxKubeletSkew
 	}
 	for _, f := range topology.Of[topology.StoreFile](path.have) {
@@ -169,14 +169,16 @@ func (path upgradePath) karpenterLags(minor int) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(path.instances, func(m topology.Instance) bool { return m.NodePool != "" && !m.Gone() && isTooOld(m.KubernetesVersion) })
+	return slices.ContainsFunc(path.instances, func(m topology.Instance) bool {
+		return m.NodePool != "" && !m.IsGone() && isTooOld(m.KubernetesVersion)
+	})
 }
 
 // groupLags reports whether an instance of the group is too old for API servers of the given minor version. An instance of
 // unknown version counts as too old.
 func (path upgradePath) groupLags(group topology.Ref, minor int) bool {
 	return slices.ContainsFunc(path.activeInstances(group), func(m topology.Instance) bool {
-		kubeletMinor, _ := topology.Minor(m.KubernetesVersion)
+		kubeletMinor, _ := topology.MinorVersion(m.KubernetesVersion)
 		return minor-kubeletMinor > maxKubeletSkew
 	})
 }
@@ -191,7 +193,7 @@ func (path upgradePath) stepVersion(minor int) string {
 		return path.want.UpgradeSteps[minor]
 	}
 	candidates := slices.DeleteFunc(slices.Clone(path.running), func(v string) bool {
-		runningMinor, _ := topology.Minor(v)
+		runningMinor, _ := topology.MinorVersion(v)
 		return runningMinor != minor
 	})
 	return slices.MaxFunc(candidates, func(a, b string) int { return semver.Compare(withV(a), withV(b)) })
@@ -203,7 +205,7 @@ func (path upgradePath) upgradeStep(to int) *diff.UpgradeStep {
 	from := path.oldest
 	for _, group := range topology.Of[topology.AutoScalingGroup](path.have) {
 		for _, m := range path.activeInstances(group.Ref()) {
-			if minor, known := topology.Minor(m.KubernetesVersion); known && group.Role == topology.Worker {
+			if minor, known := topology.MinorVersion(m.KubernetesVersion); known && group.Role == topology.Worker {
 				from = min(from, minor)
 			}
 		}

@@ -43,7 +43,7 @@ func running(t *testing.T, masters, workers string) (topology.Topology, []topolo
 	for _, r := range world.All() {
 		group, ok := r.(topology.AutoScalingGroup)
 		if !ok {
-			if slices.ContainsFunc(topology.Needs(r), func(ref topology.Ref) bool { return missing[ref] }) {
+			if slices.ContainsFunc(topology.Dependencies(r), func(ref topology.Ref) bool { return missing[ref] }) {
 				continue
 			}
 			resources = append(resources, r)

@@ -177,7 +177,7 @@ func (w *workloads) schedule(workers map[string]bool) (best string) {
 		load[pod.Spec.NodeName]++
 	}
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
-		fits := nodes[id].Ready && nodes[id].Schedulable && kube.Placement{}.Rejects(nodes[id]) == "" && (!w.wrongLabels || w.original[id]) && (workers[id] || strings.HasPrefix(id, "karpenter"))
+		fits := nodes[id].Ready && nodes[id].Schedulable && kube.Placement{}.RejectionReason(nodes[id]) == "" && (!w.wrongLabels || w.original[id]) && (workers[id] || strings.HasPrefix(id, "karpenter"))
 		if fits && (!w.noRoom || w.original[id] && load[id] == 0) && (best == "" || load[id] < load[best]) {
 			best = id
 		}
@@ -230,7 +230,7 @@ func isCordoned(node kube.Node) bool { return !node.Schedulable }
 func (w *workloads) removed() int {
 	count := len(w.original)
 	for _, m := range w.n.last.Planned.State.Instances {
-		if w.original[m.ID] && !m.Gone() {
+		if w.original[m.ID] && !m.IsGone() {
 			count--
 		}
 	}
@@ -242,7 +242,7 @@ func (w *workloads) wantNothingHeld() {
 	w.n.Helper()
 	serves := map[string]bool{}
 	for _, m := range w.n.last.Planned.State.Instances {
-		serves[m.ID] = !m.Gone()
+		serves[m.ID] = !m.IsGone()
 	}
 	if count := w.countNodes(func(n kube.Node) bool { return serves[n.Instance] && (isCordoned(n) || n.Tainted) }); count > 0 {
 		w.n.Errorf("%d nodes are cordoned or tainted: %s", count, w.n.last.Status.SyncReason().String())

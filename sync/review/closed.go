@@ -49,7 +49,7 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 func (s *Service) forgetPull(number int) {
 	s.keepListening(number)
 	delete(s.pulls, number)
-	s.schedule.Settles(strconv.Itoa(number))
+	s.schedule.CancelRetry(strconv.Itoa(number))
 	delete(s.tracked, number)
 	if err := s.cfg.State.Save(s.tracked); err != nil {
 		s.cfg.Log.Warn("closed pull request", "number", number, "error", err)

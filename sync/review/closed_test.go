@@ -69,7 +69,7 @@ func TestWhatWasSaidBeforeAMergeIsHeard(t *testing.T) {
 					d.refuseRoles(true) // the first tries fail
 					s = d.serve(t, with)
 				} else {
-					s.Hear(host.Heard{Number: 7})
+					s.HandleWebhook(host.WebhookEvent{Number: 7})
 				}
 				after(time.Minute)
 				d.refuseRoles(false)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
@@ -96,7 +96,7 @@ func (res reviewResult) listRequirements(plan clusterPlan) (lines []string) {
 // formerEnvironment returns the name of the environment that the pull request moves the cluster out of, or an empty string.
 func (res reviewResult) formerEnvironment(plan clusterPlan) string {
 	before, exists := res.impact.baseClusters[plan.name]
-	if old := res.rules.Of(before.File).Name; exists && old != res.rules.Of(plan.file).Name {
+	if old := res.rules.EnvironmentFor(before.File).Name; exists && old != res.rules.EnvironmentFor(plan.file).Name {
 		return old
 	}
 	return ""
@@ -120,7 +120,7 @@ func (res reviewResult) writeSummary(b *strings.Builder, plans []clusterPlan) {
 	}
 	b.WriteString("\n" + render.Merge(names, summaries).Markdown(strings.Join(names, ", ")))
 	for _, note := range notes {
-		fmt.Fprintf(b, "\n%s\n", render.Prose(printable.Shorten(note, maxNote)))
+		fmt.Fprintf(b, "\n%s\n", render.EscapeProse(printable.Shorten(note, maxNote)))
 	}
 }
 
@@ -148,7 +148,7 @@ func (res reviewResult) writeProblems(b *strings.Builder) {
 		fmt.Fprintf(b, "- %s%s: %s\n", warning, codeSpan(location), codeSpan(p.Message))
 	}
 	if more := len(all) - maxListed; more > 0 {
-		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.More(more))
+		fmt.Fprintf(b, "- %s; `quorate validate` lists them all\n", printable.AndMore(more))
 	}
 }
 
@@ -173,7 +173,7 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 		}
 	}
 	if more := len(res.impact.ruleChanges) - maxListed; more > 0 {
-		fmt.Fprintf(b, "- %s\n", printable.More(more))
+		fmt.Fprintf(b, "- %s\n", printable.AndMore(more))
 	}
 	b.WriteString("\nThe new rules apply from the merge, also to rollouts in progress. The current rules stay in force as well, until this change has met their strictest requirements.\n")
 }
@@ -184,7 +184,7 @@ func (plan clusterPlan) writeDetails(b *strings.Builder, maxBytes int, foldByClu
 	if plan.details == "" {
 		return
 	}
-	body := host.Cut(plan.details, maxBytes, func(kept, lines int) string {
+	body := host.TruncateMarkdown(plan.details, maxBytes, func(kept, lines int) string {
 		return fmt.Sprintf("**Truncated** after %d of %d lines. %s.", kept, lines, plan.fullPlanHint())
 	})
 	if foldByCluster {
@@ -209,7 +209,7 @@ func (res reviewResult) writeFooter(b *strings.Builder) {
 		link = fmt.Sprintf(" [Full plan](<%s>).", res.indexURL)
 	}
 	fmt.Fprintf(b, "\n<sub>Commit `%.7s` into `%s`.%s Commands: `/quorate plan`, `explain`, `pause REASON`, `resume`, `roll GROUP`, `approve`.</sub>\n",
-		res.pr.Head, render.Code(shortenText(res.pr.Base)), link)
+		res.pr.Head, render.EscapeCode(shortenText(res.pr.Base)), link)
 }
 
 // codeSpan formats untrusted text as a single-line Markdown code span, shortened and without unprintable characters.
@@ -218,7 +218,7 @@ func codeSpan(text string) string {
 	if text == "" {
 		return "–"
 	}
-	return "`" + render.Code(text) + "`"
+	return "`" + render.EscapeCode(text) + "`"
 }
 
 // shortenText reduces untrusted text to one printable line of at most maxSpan characters.

@@ -116,13 +116,13 @@ func (impact pullImpact) markTrustedStores(defaultStore string) {
 	trusted := map[string]bool{strings.TrimSuffix(defaultStore, "/"): true}
 	for _, c := range impact.baseClusters {
 		trusted[storeOf(c)] = true
-		for _, url := range c.Elsewhere() {
+		for _, url := range c.CustomStores() {
 			trusted[url] = true
 		}
 	}
 	for i, c := range impact.changes {
 		impact.changes[i].trustedStore = trusted[storeOf(c.want)]
-		for _, url := range c.want.Elsewhere() {
+		for _, url := range c.want.CustomStores() {
 			impact.changes[i].trustedStore = impact.changes[i].trustedStore && (trusted[url] || strings.HasPrefix(url, storeOf(c.want)+"/"))
 		}
 	}

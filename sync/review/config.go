@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/approval"
 	"github.com/quorate/quorate/sync/git/gitrepo"
 	"github.com/quorate/quorate/sync/git/manifests"

@@ -19,7 +19,7 @@ func describeDeletion(p reconcile.Planned) []string {
 	sentences := []string{fmt.Sprintf("The cluster will be deleted, with %s.", formatKindCounts(deleted, len(p.Plan.Instances)))}
 	var shared, blocking, leftovers []string
 	for ref, r := range p.State.Topology.All() {
-		if topology.Owner(r) == topology.Shared {
+		if topology.OwnershipOf(r) == topology.Shared {
 			shared = append(shared, ref.String())
 		}
 	}
@@ -38,7 +38,7 @@ func describeDeletion(p reconcile.Planned) []string {
 		{"Shared, and kept", shared}, {"Blocks the deletion; remove it yourself", blocking}, {"Has the cluster's tag and is kept; remove it yourself", leftovers},
 	} {
 		if len(group.resources) > 0 {
-			sentences = append(sentences, group.title+": "+printable.Some(group.resources, 10, ", ")+".")
+			sentences = append(sentences, group.title+": "+printable.JoinFirst(group.resources, 10, ", ")+".")
 		}
 	}
 	return append(sentences, "The deletion starts with the merge. Remove the folder in a second pull request, once the status says that the cluster is deleted.")

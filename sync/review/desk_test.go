@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual"
+	"github.com/quorate/quorate/apply/preflight"
 	"github.com/quorate/quorate/desired"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/examples"
 	"github.com/quorate/quorate/internal/kopsstore"
-	"github.com/quorate/quorate/preflight"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval"
@@ -199,7 +199,7 @@ func (d *desk) PullRequests(context.Context) ([]host.PullRequest, error) {
 
 func (d *desk) MergeGroups(context.Context, string) ([]host.PullRequest, error) { return nil, nil }
 
-func (d *desk) Keep(_ context.Context, number int, r host.StickyComment) error {
+func (d *desk) UpsertComment(_ context.Context, number int, r host.StickyComment) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.down != nil {

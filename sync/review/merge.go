@@ -52,7 +52,7 @@ func (impact pullImpact) conflictReason(base string) condition.Condition {
 	if len(impact.conflicts) == 0 {
 		return condition.Condition{}
 	}
-	files := condition.Long{Whole: printable.Some(impact.conflicts, 5, ", "), Short: printable.Count(len(impact.conflicts), "file")}
+	files := condition.Long{Whole: printable.JoinFirst(impact.conflicts, 5, ", "), Short: printable.Count(len(impact.conflicts), "file")}
 	return condition.Of(condition.MergeConflict, "base", base, "files", files)
 }
 
@@ -67,7 +67,7 @@ func (res reviewResult) writeUnapplied(b *strings.Builder) {
 			commits = append(commits, fmt.Sprintf("%.10s %s", commit.Hash, codeSpan(printable.Shorten(commit.Subject, 60)+" ("+printable.Shorten(commit.Author, 30)+")")))
 		}
 		fmt.Fprintf(b, "\n**The plan of %s includes %s on %s:** %s. ", codeSpan(c.name), printable.Count(len(commits), "unapplied commit"), codeSpan(res.pr.Base),
-			printable.Some(commits, maxUnappliedListed, ", "))
+			printable.JoinFirst(commits, maxUnappliedListed, ", "))
 		if c.behind {
 			fmt.Fprintf(b, "Approvals cover only this pull request's own diff until you merge %s into it.\n", codeSpan(res.pr.Base))
 		} else {

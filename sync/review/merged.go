@@ -162,7 +162,7 @@ func takesCommands(r rollouts.Record) bool {
 // updateProgress writes the progress comment if its text has changed, and marks the ended rollouts as published.
 func (s *Service) updateProgress(ctx context.Context, number int, m *mergedPull, records []rollouts.Record) error {
 	if body := progressComment(records); body != m.comment {
-		if err := s.cfg.Host.Keep(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
+		if err := s.cfg.Host.UpsertComment(ctx, number, host.StickyComment{Name: progressCommentName, Body: body}); err != nil {
 			return err
 		}
 		m.comment = body

@@ -30,7 +30,7 @@ func (*commentHost) StickyComments(context.Context, int) (map[string]host.Commen
 
 func (*commentHost) Role(context.Context, string) (host.Role, error) { return host.Admin, nil }
 
-func (h *commentHost) Keep(_ context.Context, _ int, c host.StickyComment) error {
+func (h *commentHost) UpsertComment(_ context.Context, _ int, c host.StickyComment) error {
 	h.written = append(h.written, c.Body)
 	return nil
 }

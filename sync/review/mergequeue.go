@@ -40,7 +40,7 @@ func (s *Service) syncMergeGroups(ctx context.Context, open map[int]host.PullReq
 		group.listed = pr
 		groups[pr.HeadRef] = group
 		if !group.running && (group.hasMoved() || s.hasStalePlan(group.planned)) {
-			s.schedule.Waits(pr.HeadRef, 0)
+			s.schedule.RequeueSoon(pr.HeadRef, 0)
 		}
 	}
 	s.mergeGroups = groups
@@ -52,7 +52,7 @@ func (g *mergeGroup) hasMoved() bool { return g.planned == nil || g.planned.last
 func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
 	group := s.mergeGroups[ref]
 	if group == nil {
-		s.schedule.Settles(ref)
+		s.schedule.CancelRetry(ref)
 		return
 	}
 	if group.running {
@@ -65,10 +65,10 @@ func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
 		return
 	}
 	if retry || err != nil {
-		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err, "again", s.schedule.Fails(ref))
+		s.cfg.Log.Warn("cannot plan a merge group", "ref", ref, "error", err, "again", s.schedule.RequeueAfterFailure(ref))
 		return
 	}
-	s.schedule.Settles(ref)
+	s.schedule.CancelRetry(ref)
 }
 
 func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry bool, err error) {

@@ -46,7 +46,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	// A reconcile observes AWS before it acts, so the digests do not reflect a change that it has just completed.
 	completedChange := r.Report.Acted() && !r.Status.Operation.InFlight
 	if next.aws != last.aws || next.blockers != last.blockers || completedChange {
-		s.Moved(cluster)
+		s.MarkClusterChanged(cluster)
 	}
 }
 
@@ -70,9 +70,9 @@ func (s *Service) Forget(cluster string) {
 	delete(s.observations, cluster)
 }
 
-// Moved records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no such plans,
+// MarkClusterChanged records that a cluster has changed in AWS, so that its pull request plans are redone. If the cluster has no such plans,
 // the Git host is not polled.
-func (s *Service) Moved(cluster string) {
+func (s *Service) MarkClusterChanged(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, watched := s.clusterChangedAt[cluster]; watched {

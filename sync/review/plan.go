@@ -15,8 +15,8 @@ import (
 
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/hosts/host"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -123,7 +123,7 @@ func completedPlan(c change, p reconcile.Planned) clusterPlan {
 	plan.risks = slices.Collect(maps.Keys(p.Plan.Risks()))
 	plan.state = commitstatus.Success
 	plan.why = noCondition(statusText(plan, p))
-	if p.Plan.EndsCluster() {
+	if p.Plan.IsTeardown() {
 		plan.notes = append(plan.notes, describeDeletion(p)...)
 	}
 	if forbidden := p.Plan.Forbidden(); len(forbidden) > 0 {
@@ -138,9 +138,9 @@ func completedPlan(c change, p reconcile.Planned) clusterPlan {
 func removalPlan(c change, remaining reconcile.Planned) clusterPlan {
 	plan := renderPlan(c, remaining)
 	plan.summary = render.Summary{Headline: "remove the manifests"}
-	if remaining.Gone() {
+	if remaining.IsDeleted() {
 		plan.state = commitstatus.Success
-		plan.why = noCondition(remaining.Ended())
+		plan.why = noCondition(remaining.DescribeLeftovers())
 		plan.notes = append(plan.notes, "The cluster is already deleted, so removing its manifests destroys nothing.")
 		return plan
 	}
@@ -174,7 +174,7 @@ func statusText(plan clusterPlan, p reconcile.Planned) string {
 		parts = append(parts, "cannot be undone")
 	}
 	if p.Rollout.Seconds > 0 {
-		parts = append(parts, render.About(p.Rollout.Seconds))
+		parts = append(parts, render.FormatEstimate(p.Rollout.Seconds))
 	}
 	if cost := rendered.KnownCostChange(); cost != "" {
 		parts = append(parts, cost+" a month")

@@ -74,7 +74,7 @@ func describeRollout(r rollouts.Record) string {
 		writeField("Lowest etcd quorum", r.LowestQuorum.String()+" members healthy")
 	}
 	if len(r.Rollbacks) > 0 {
-		writeField("Rollbacks", printable.Some(r.Rollbacks, maxUnfolded, ", "))
+		writeField("Rollbacks", printable.JoinFirst(r.Rollbacks, maxUnfolded, ", "))
 	} else if r.Instances > 0 && r.Duration() != "" {
 		writeField("Rollbacks", "none")
 	}

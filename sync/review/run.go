@@ -96,7 +96,7 @@ func (s *Service) handleTrigger(ctx context.Context, trigger schedule.Trigger) {
 	case err != nil:
 		s.cfg.Log.Warn("cannot list the pull requests", "error", err)
 		if trigger.Cluster != "" {
-			s.schedule.Fails(trigger.Cluster)
+			s.schedule.RequeueAfterFailure(trigger.Cluster)
 		}
 	case trigger.Cluster == "":
 		s.syncMergeGroups(ctx, open)

@@ -58,7 +58,7 @@ func (s *Service) runCommands(ctx context.Context, pr host.PullRequest, p *pullS
 		if err != nil {
 			return err
 		}
-		if err := s.cfg.Host.Keep(ctx, pr.Number, host.StickyComment{Name: name, Body: text}); err != nil {
+		if err := s.cfg.Host.UpsertComment(ctx, pr.Number, host.StickyComment{Name: name, Body: text}); err != nil {
 			return err
 		}
 		answers++
@@ -176,7 +176,7 @@ func codeBlock(text string) string {
 			b.WriteString("    …\n")
 			break
 		}
-		b.WriteString("    " + printable.Keep(line) + "\n")
+		b.WriteString("    " + printable.StripUnprintable(line) + "\n")
 	}
 	return b.String()
 }
@@ -280,7 +280,7 @@ func codeSpanList(names []string) string {
 	for _, name := range names {
 		all = append(all, codeSpan(name))
 	}
-	return printable.Some(all, maxListed, ", ")
+	return printable.JoinFirst(all, maxListed, ", ")
 }
 
 // A Command is the audit record of a pull request command that was run.

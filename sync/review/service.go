@@ -99,8 +99,8 @@ func New(cfg Config) (*Service, error) {
 	return s, cfg.State.Load(&s.tracked)
 }
 
-// Hear schedules the work for a webhook event. It does not block.
-func (s *Service) Hear(e host.Heard) {
+// HandleWebhook schedules the work for a webhook event. It does not block.
+func (s *Service) HandleWebhook(e host.WebhookEvent) {
 	if e.Number > 0 {
 		s.mu.Lock()
 		s.notified[e.Number] = true
@@ -139,7 +139,7 @@ func (s *Service) enqueueChangedPulls(ctx context.Context, open map[int]host.Pul
 		}
 		p := s.pulls[number]
 		if p.hasMoved(pr) || p.mayHaveUpdates(pr) || s.hasStalePlan(p) {
-			s.schedule.Waits(strconv.Itoa(number), 0)
+			s.schedule.RequeueSoon(strconv.Itoa(number), 0)
 		}
 	}
 }
@@ -203,11 +203,11 @@ func (s *Service) reviewAndRequeue(ctx context.Context, pr host.PullRequest) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		s.cfg.Log.Warn("pull request", "number", number, "head", pr.Head, "error", err, "again", s.schedule.Fails(key))
+		s.cfg.Log.Warn("pull request", "number", number, "head", pr.Head, "error", err, "again", s.schedule.RequeueAfterFailure(key))
 	case retry:
-		s.cfg.Log.Warn("pull request: not all could be planned", "number", number, "head", pr.Head, "again", s.schedule.Fails(key))
+		s.cfg.Log.Warn("pull request: not all could be planned", "number", number, "head", pr.Head, "again", s.schedule.RequeueAfterFailure(key))
 	default:
-		s.schedule.Settles(key)
+		s.schedule.CancelRetry(key)
 		s.cfg.Log.Info("pull request", "number", number, "head", pr.Head, "base", pr.BaseCommit, "took", time.Since(began).Round(time.Millisecond))
 	}
 }
@@ -359,7 +359,7 @@ func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, mayPla
 	}
 	if impact.rulesChanged && len(impact.errorProblems()) == 0 {
 		impact.ruleChanges = diffRules(texts, manifestPaths(merged))
-		impact.problems = append(impact.problems, s.readRules(result.Commit).Unmatched(manifestPaths(merged))...)
+		impact.problems = append(impact.problems, s.readRules(result.Commit).FindUnmatchedEnvironments(manifestPaths(merged))...)
 	}
 	return impact, nil
 }
@@ -408,7 +408,7 @@ func (s *Service) updateComment(ctx context.Context, p *pullState, result review
 			p.needsRecheck = true
 		}
 	}
-	if err := s.cfg.Host.Keep(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: result.indexURL}); err != nil {
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: result.indexURL}); err != nil {
 		return err
 	}
 	p.lastComment = body

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/desired"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/sketchtest"
 	"github.com/quorate/quorate/sync/approval/rules"
 	"github.com/quorate/quorate/sync/git/manifests"
@@ -71,7 +71,7 @@ func TestProblemsAreCommentedWithTheirPlacesAndFail(t *testing.T) {
 			t.Errorf("AWS was checked for %q", got)
 		}
 		d.propose(7, "c", map[string]string{"one": one + "# repaired\n"})
-		s.Hear(host.Heard{Number: 7})
+		s.HandleWebhook(host.WebhookEvent{Number: 7})
 		after(time.Second)
 		contains(t, "mended", d.status("c", "quorate/plan"), "success: ")
 		if got := d.remark(7, "plan"); strings.Contains(got, "networkCIDRR") || strings.Count(got, "<!-- quorate:plan -->") != 1 {
@@ -127,12 +127,12 @@ func TestAPlanIsMadeAgainWhenItsGroundMoved(t *testing.T) {
 			t.Fatalf("at first: %q", got)
 		}
 		d.push("c", map[string]string{"one": one + "# c\n", "two": two})
-		s.Hear(host.Heard{Ref: "refs/heads/main"})
+		s.HandleWebhook(host.WebhookEvent{Ref: "refs/heads/main"})
 		after(time.Second)
 		if got := d.looked(); got != "one.example.com" {
 			t.Errorf("the branch changed the first: %q", got)
 		}
-		s.Moved("two.example.com")
+		s.MarkClusterChanged("two.example.com")
 		after(time.Second)
 		if got := d.looked(); got != "two.example.com" {
 			t.Errorf("the second moved in AWS: %q", got)
@@ -269,7 +269,7 @@ func TestTheSecondPullRequestOfADeletionSaysThatNothingIsLeft(t *testing.T) {
 		d.mu.Lock()
 		d.sees = nil
 		d.mu.Unlock()
-		s.Moved("two.example.com")
+		s.MarkClusterChanged("two.example.com")
 		after(time.Minute)
 		contains(t, "in time", d.status("b", "quorate/plan"), "success: two.example.com: deleted; 0 snapshots")
 		contains(t, "in time", d.remark(7, "plan"), "### two.example.com: remove the manifests", "The cluster is already deleted")
@@ -432,7 +432,7 @@ func TestTheCommentIsKeptWhenTheHostRecovers(t *testing.T) {
 		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")})
 		s := d.serve(t)
 		d.fail(errors.New("502"))
-		s.Hear(host.Heard{Number: 7})
+		s.HandleWebhook(host.WebhookEvent{Number: 7})
 		after(time.Second)
 		d.fail(nil)
 		after(time.Minute)

@@ -68,7 +68,7 @@ func (res reviewResult) rollUpStatus() (commitstatus.State, condition.Condition)
 	case res.refused.Code != "":
 		return commitstatus.Failure, res.refused
 	case len(problems) > 0:
-		return commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", desired.Brief(problems))
+		return commitstatus.Failure, condition.Of(condition.ManifestInvalid, "why", desired.SummarizeProblems(problems))
 	case res.blocked.Code != "":
 		return commitstatus.Pending, res.blocked
 	}

@@ -135,23 +135,23 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	}
 }
 
-// Waits schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting counts as
+// RequeueSoon schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting counts as
 // progress, so it resets the count of failures. For unchanged, see [Backoff].
-func (s *Schedule) Waits(cluster string, unchanged int) time.Duration {
+func (s *Schedule) RequeueSoon(cluster string, unchanged int) time.Duration {
 	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Soon, unchanged))
 }
 
-// Rolls is like [Schedule.RequeueSoon], but uses [Config.Rollout]. It is for a cluster whose instances are being replaced.
-func (s *Schedule) Rolls(cluster string, unchanged int) time.Duration {
+// RequeueRollout is like [Schedule.RequeueSoon], but uses [Config.Rollout]. It is for a cluster whose instances are being replaced.
+func (s *Schedule) RequeueRollout(cluster string, unchanged int) time.Duration {
 	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Rollout, unchanged))
 }
 
 // maxUnreachableDoublings stretches the default of [Config.Soon] to a little over five minutes.
 const maxUnreachableDoublings = 6
 
-// Unreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
+// RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
 // attempts that got no answer either; the delay doubles with each.
-func (s *Schedule) Unreachable(cluster string, before int) time.Duration {
+func (s *Schedule) RequeueUnreachable(cluster string, before int) time.Duration {
 	return s.requeueWithoutFailure(cluster, max(s.cfg.Soon, min(s.cfg.Soon<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
 }
 
@@ -184,9 +184,9 @@ func Backoff(interval time.Duration, unchanged int) time.Duration {
 	return max(interval, min(interval*time.Duration(min(1+unchanged/4, 3)), 30*time.Second))
 }
 
-// Fails schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each consecutive
+// RequeueAfterFailure schedules a retry for a cluster whose reconcile failed, and returns the delay. The delay doubles with each consecutive
 // failure.
-func (s *Schedule) Fails(cluster string) time.Duration {
+func (s *Schedule) RequeueAfterFailure(cluster string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delay := s.cfg.FirstRetry
@@ -197,9 +197,9 @@ func (s *Schedule) Fails(cluster string) time.Duration {
 	return s.retryIn(cluster, min(delay, s.cfg.MaxRetry))
 }
 
-// ChecksDrift gives a cluster its own cron schedule for drift checks, in UTC unless text names a time zone. If text is empty or
+// SetDriftSchedule gives a cluster its own cron schedule for drift checks, in UTC unless text names a time zone. If text is empty or
 // invalid, the cluster is checked together with all others again. Setting the same text again changes nothing.
-func (s *Schedule) ChecksDrift(cluster, text string) error {
+func (s *Schedule) SetDriftSchedule(cluster, text string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.drift[cluster].text == text {
@@ -254,9 +254,9 @@ func (s *Schedule) Due(cluster string) time.Time {
 	return s.due[Trigger{Drift, cluster}]
 }
 
-// Settles cancels the cluster's retry and resets its count of failures. Call it when a reconcile left nothing to do, or when the
+// CancelRetry cancels the cluster's retry and resets its count of failures. Call it when a reconcile left nothing to do, or when the
 // cluster is gone.
-func (s *Schedule) Settles(cluster string) {
+func (s *Schedule) CancelRetry(cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)

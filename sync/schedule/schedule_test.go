@@ -86,12 +86,12 @@ func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.
 		step := 0
 		got := take(t, s, 9, func(Trigger) {
 			if step++; step <= 2 {
-				s.Waits("ha", 0)
+				s.RequeueSoon("ha", 0)
 			} else if step <= 7 {
-				s.Fails("ha")
+				s.RequeueAfterFailure("ha")
 			} else {
-				s.Waits("ha", 0)
-				s.Fails("ha") // the row of failures is over, so this is a first one
+				s.RequeueSoon("ha", 0)
+				s.RequeueAfterFailure("ha") // the row of failures is over, so this is a first one
 			}
 		})
 		check(t, got, "0s poll", "5s retry ha", "10s retry ha", "20s retry ha", "40s retry ha",
@@ -102,9 +102,9 @@ func TestAWaitingClusterIsAskedForSoonAndAFailingOneLessAndLessOften(t *testing.
 func TestASettledClusterIsNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, calm())
-		s.Fails("gone")
-		s.Fails("ha")
-		s.Settles("gone")
+		s.RequeueAfterFailure("gone")
+		s.RequeueAfterFailure("ha")
+		s.CancelRetry("gone")
 		check(t, take(t, s, 2, func(Trigger) {}), "0s poll", "10s retry ha")
 		if len(s.due) != 2 || len(s.failures) != 1 { // a poll, a check for drift, and the failure of ha
 			t.Errorf("remembered: %v, %v", s.due, s.failures)
@@ -115,7 +115,7 @@ func TestASettledClusterIsNotRetried(t *testing.T) {
 func TestAWebhookOvertakesAndDoesNotTouchTheRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, calm())
-		s.Waits("ha", 0)
+		s.RequeueSoon("ha", 0)
 		time.AfterFunc(2*time.Second, func() { s.Wake("b"); s.Wake("a"); s.Wake("a"); s.Wake("") })
 		check(t, take(t, s, 5, func(Trigger) {}),
 			"0s poll", "2s webhook", "2s webhook a", "2s webhook b", "5s retry ha")
@@ -131,7 +131,7 @@ func TestWhatFallsDueWhileAReconcileRunsIsMerged(t *testing.T) {
 		got := take(t, s, 5, func(Trigger) {
 			if busy {
 				busy = false
-				s.Waits("ha", 0)
+				s.RequeueSoon("ha", 0)
 				time.Sleep(10 * time.Minute) // a long pass, in the bubble's time
 			}
 		})
@@ -145,7 +145,7 @@ func TestJitterKeepsWithinATenth(t *testing.T) {
 		cfg.Rand = nil
 		s := newSchedule(t, cfg)
 		for range 100 {
-			if d := s.Waits("ha", 0); d < cfg.Soon || d > cfg.Soon+cfg.Soon/10 {
+			if d := s.RequeueSoon("ha", 0); d < cfg.Soon || d > cfg.Soon+cfg.Soon/10 {
 				t.Fatalf("asked for after %v", d)
 			}
 		}
@@ -177,13 +177,13 @@ func TestTheStreamEndsWithItsContext(t *testing.T) {
 func TestTheDefaultsAreUsable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSchedule(t, Config{})
-		if d := s.Fails("ha"); d < 10*time.Second || d > 11*time.Second {
+		if d := s.RequeueAfterFailure("ha"); d < 10*time.Second || d > 11*time.Second {
 			t.Errorf("first retry after %v", d)
 		}
 		for range 100 {
-			s.Fails("ha")
+			s.RequeueAfterFailure("ha")
 		}
-		if d := s.Fails("ha"); d < 10*time.Minute || d > 11*time.Minute {
+		if d := s.RequeueAfterFailure("ha"); d < 10*time.Minute || d > 11*time.Minute {
 			t.Errorf("a late retry after %v", d)
 		}
 	})
@@ -201,15 +201,15 @@ func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // starts at midnight, UTC, when it is one o'clock in Berlin
 		s := newSchedule(t, calm())
 		for _, told := range []string{"0 1 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 3 * * *"} {
-			if err := s.ChecksDrift("ha", told); err != nil {
+			if err := s.SetDriftSchedule("ha", told); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := s.ChecksDrift("dev", "30 2 * * *"); err != nil {
+		if err := s.SetDriftSchedule("dev", "30 2 * * *"); err != nil {
 			t.Fatal(err)
 		}
 		check(t, take(t, s, 4, func(Trigger) {}), "0s poll", "2h0m0s drift ha", "2h30m0s drift dev", "26h0m0s drift ha")
-		if err := s.ChecksDrift("ha", ""); err != nil {
+		if err := s.SetDriftSchedule("ha", ""); err != nil {
 			t.Fatal(err)
 		}
 		check(t, take(t, s, 2, func(Trigger) {}), "0s poll", "30m0s drift dev")
@@ -218,7 +218,7 @@ func TestAClusterWithALineOfItsOwnIsCheckedByItsOwnClock(t *testing.T) {
 
 func TestATroubledLineLeavesAClusterWithAllOthers(t *testing.T) {
 	s := newSchedule(t, calm())
-	if err := s.ChecksDrift("ha", "never"); err == nil {
+	if err := s.SetDriftSchedule("ha", "never"); err == nil {
 		t.Error("it was taken")
 	}
 }

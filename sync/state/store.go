@@ -74,7 +74,7 @@ func Put(ctx context.Context, s *Store, name string, value any) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.notes.Put(ctx, s.prefix+name, data, kopsstore.Whatever)
+	_, err = s.notes.Put(ctx, s.prefix+name, data, kopsstore.AnyETag)
 	return err
 }
 

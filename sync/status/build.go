@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 )
 
 // Input is everything that a status is built from. The zero value describes a cluster that needs no change.
@@ -172,11 +172,11 @@ func (in Input) listConditions() []condition.Condition {
 func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.Condition) {
 	isDown := in.Health.State == health.Down && !in.Health.Expected
 	for _, c := range all {
-		if c.Unseen() && isDown {
+		if c.IsUnobservable() && isDown {
 			c = condition.Of(condition.WaitsForCluster)
 		}
 		hasSameCode := func(other condition.Condition) bool { return other.Code == c.Code }
-		if !c.Unseen() || !slices.ContainsFunc(kept, hasSameCode) {
+		if !c.IsUnobservable() || !slices.ContainsFunc(kept, hasSameCode) {
 			kept = append(kept, c)
 		}
 	}
@@ -217,7 +217,7 @@ func (in Input) mainReason() condition.Condition {
 	}
 	// AWS's error only says that a resource is still in use, so name what uses it.
 	if blockers := in.deletionBlockers(); len(blockers) > 0 && in.Report.State() == apply.Waiting {
-		return condition.Of(condition.DeletionBlocked, "leftovers", printable.Some(blockers, 3, "; "), "then", why)
+		return condition.Of(condition.DeletionBlocked, "leftovers", printable.JoinFirst(blockers, 3, "; "), "then", why)
 	}
 	return why
 }
@@ -225,7 +225,7 @@ func (in Input) mainReason() condition.Condition {
 // holdReason returns the reason of the hold, with a note on a commit that only relaxes settings, and on the first repair.
 func (in Input) holdReason() condition.Condition {
 	why := in.Hold.Reason
-	if in.Plan.Empty() && in.Plan.Relaxes() {
+	if in.Plan.Empty() && in.Plan.HasRelaxedSettings() {
 		why = why.Suffix("; the commit lets rolls and repairs do more")
 	}
 	if len(in.Report.Repairs) > 0 {
@@ -237,7 +237,7 @@ func (in Input) holdReason() condition.Condition {
 // deletionBlockers describes the foreign resources that block the deletion of a cluster. It returns none until the instances
 // are gone.
 func (in Input) deletionBlockers() (blockers []string) {
-	if !in.Plan.EndsCluster() || len(in.Plan.Instances) > 0 {
+	if !in.Plan.IsTeardown() || len(in.Plan.Instances) > 0 {
 		return nil
 	}
 	for _, l := range in.State.Leftovers {
@@ -276,7 +276,9 @@ func (in Input) isBlockedByImage() bool {
 }
 
 // isHaltedAndRolledBack reports whether a rollout has halted and its rollback is finished.
-func (in Input) isHaltedAndRolledBack() bool { return in.Report.Stopped() && !in.Report.Acted() }
+func (in Input) isHaltedAndRolledBack() bool {
+	return in.Report.IsHaltedForAuthor() && !in.Report.Acted()
+}
 
 func (in Input) isRollingBack() bool {
 	return in.Report.Halted && slices.ContainsFunc(in.Report.Repairs, isActiveRepair)
@@ -326,7 +328,7 @@ func (in Input) isUnreachable() bool {
 	if !in.isPlanDone() || !in.Drift.Known || in.Report.Acted() {
 		return false
 	}
-	isKnownFault := func(c condition.Condition) bool { return !c.Unseen() }
+	isKnownFault := func(c condition.Condition) bool { return !c.IsUnobservable() }
 	return in.Report.State() == apply.Waiting && !slices.ContainsFunc(in.Report.Waits(), isKnownFault)
 }
 
@@ -334,7 +336,7 @@ func (in Input) describeOperation(s Status) Operation {
 	o := Operation{
 		Kind:      in.operationKind(),
 		InFlight:  in.isInFlight(),
-		StepsDone: len(in.Report.Done()),
+		StepsDone: len(in.Report.CompletedRefs()),
 		Steps:     len(in.Report.Outcomes),
 		Restore:   in.Restore,
 		Halted:    in.Report.Halted && !in.Report.Superseded,
@@ -350,7 +352,7 @@ func (in Input) describeOperation(s Status) Operation {
 
 func (in Input) operationKind() OperationKind {
 	switch {
-	case in.Plan.EndsCluster() && !in.Gone:
+	case in.Plan.IsTeardown() && !in.Gone:
 		return Teardown
 	case in.Restore.Code != "":
 		return Restore

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/zoneloss"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/topology"
 )
 
@@ -116,7 +116,7 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 			out.InService++
 		}
 	}
-	var outdated []render.Going
+	var outdated []render.OutgoingInstance
 	if turn > 0 {
 		outdated = in.Rollout.Stages[turn-1].Instances
 	}
@@ -158,7 +158,7 @@ func worstBalancerState(all []rollout.Balancer) string {
 	worst := 0
 	for _, b := range all {
 		switch {
-		case b.State == rollout.Out:
+		case b.State == rollout.Deregistered:
 			worst = max(worst, 4)
 		case b.State == rollout.Draining:
 			worst = max(worst, 3)
@@ -172,17 +172,17 @@ func worstBalancerState(all []rollout.Balancer) string {
 }
 
 // listWorkers lists the instances of a group, without those in its warm pool.
-func listWorkers(group topology.Ref, instances []topology.Instance, outdated []render.Going) (workers []Worker) {
+func listWorkers(group topology.Ref, instances []topology.Instance, outdated []render.OutgoingInstance) (workers []Worker) {
 	for _, m := range instances {
 		inGroup := m.Group == group || m.Detached == group
-		if !inGroup || m.Warm() {
+		if !inGroup || m.IsInWarmPool() {
 			continue
 		}
 		w := Worker{Instance: m.ID, Zone: m.Zone, Type: m.InstanceType, Kubernetes: strings.TrimPrefix(m.KubernetesVersion, "v"), Launched: m.Launched, State: cmp.Or(m.Lifecycle, m.State)}
 		if m.Detached == group {
 			w.State = "Detached"
 		}
-		w.Outdated = slices.ContainsFunc(outdated, func(g render.Going) bool { return g.ID == m.ID })
+		w.Outdated = slices.ContainsFunc(outdated, func(g render.OutgoingInstance) bool { return g.ID == m.ID })
 		workers = append(workers, w)
 	}
 	return workers

@@ -7,10 +7,10 @@ import (
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 )
 
 // Reconcile is what one reconcile did, for the scheduler, the metrics and the rollout records.
@@ -235,7 +235,7 @@ func (in Input) describeChange() Change {
 	if !in.hasFailure() && in.State.Topology.Len() > 0 {
 		c.Running = map[string]bool{}
 		for _, instance := range in.State.Instances {
-			c.Running[instance.ID] = !instance.Gone()
+			c.Running[instance.ID] = !instance.IsGone()
 		}
 	}
 	for _, r := range in.Report.Repairs {

@@ -155,8 +155,8 @@ func (s Status) WithRepositoryFailure(why condition.Condition) Status {
 	return s
 }
 
-// Document is the file name of a [Stored] status in a cluster's folder of Quorate's state.
-const Document = "status.json"
+// StoredFileName is the file name of a [Stored] status in a cluster's folder of Quorate's state.
+const StoredFileName = "status.json"
 
 // Stored is the copy of a cluster's status that the service keeps in the state store. It lets a command without --server show
 // the same status. No decision about the cluster depends on it.

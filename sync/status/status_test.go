@@ -118,7 +118,7 @@ func TestEvents(t *testing.T) {
 		return s
 	}
 	twoProblems := with(Input{}, health.Degraded, condition.WorkerDown)
-	twoProblems.Health.Findings = append(twoProblems.Health.Findings, of(condition.SystemPodFailing).Begun(noon.Add(10*time.Minute)))
+	twoProblems.Health.Findings = append(twoProblems.Health.Findings, of(condition.SystemPodFailing).WithSince(noon.Add(10*time.Minute)))
 	twoWorkloads := with(Input{}, health.Degraded, condition.SystemPodFailing)
 	twoWorkloads.Health.Findings = append(twoWorkloads.Health.Findings, condition.Condition{Code: condition.SystemPodFailing, About: "coredns", Since: noon.Add(90 * time.Second)})
 	otherTypo := healthy(Input{Failure: condition.Of(condition.ManifestInvalid, "why", "another typo")})

@@ -79,7 +79,7 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 		}
 	}
 	if len(versions) > 0 {
-		goals = append(goals, "Kubernetes "+printable.Some(versions, 3, ", "))
+		goals = append(goals, "Kubernetes "+printable.JoinFirst(versions, 3, ", "))
 	}
 	if slices.ContainsFunc(edits.Made, func(c Change) bool { return c.InstanceGroup != "" }) {
 		goals = append(goals, "new images")
@@ -87,10 +87,10 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 	var body strings.Builder
 	body.WriteString("kops's channel recommends these upgrades.\n\n| clusters | from | to |\n| --- | --- | --- |\n")
 	for _, row := range rows[:min(len(rows), maxRows)] {
-		fmt.Fprintf(&body, "| %s | `%s` | `%s` |\n", printable.Some(clusters[row], 10, ", "), row[0], row[1])
+		fmt.Fprintf(&body, "| %s | `%s` | `%s` |\n", printable.JoinFirst(clusters[row], 10, ", "), row[0], row[1])
 	}
 	if len(edits.Failed) > 0 {
-		fmt.Fprintf(&body, "\n**Not included:**\n\n    %s\n", printable.Some(edits.Failed, maxRows, "\n    "))
+		fmt.Fprintf(&body, "\n**Not included:**\n\n    %s\n", printable.JoinFirst(edits.Failed, maxRows, "\n    "))
 	}
 	fmt.Fprintf(&body, "\nQuorate updates this pull request until a user pushes to `%s`. Close it to skip these versions; later environments then wait, too.\n", branch)
 	encoded, _ := json.Marshal(targetsOf(edits.Made)) // a map of strings always encodes
@@ -100,5 +100,5 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 }
 
 func commitMessage(title string, changes []Change) string {
-	return title + "\n\n" + printable.Some(changes, maxRows, "\n") + "\n"
+	return title + "\n\n" + printable.JoinFirst(changes, maxRows, "\n") + "\n"
 }

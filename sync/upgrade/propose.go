@@ -113,7 +113,7 @@ func (p *Proposer) ProposeAll(ctx context.Context, commit string, book rules.Rul
 	if r.editor.Listing, err = p.Mirror.Units(commit, p.Reader.Path); err != nil {
 		return err
 	}
-	all, _ := manifests.Valid(p.Reader.Read(r.editor.Listing, book.StateStore))
+	all, _ := manifests.ValidClusters(p.Reader.Read(r.editor.Listing, book.StateStore))
 	if slices.ContainsFunc(r.editor.Listing.Units, func(u gitrepo.Unit) bool { return u.Template != nil }) {
 		// Clusters outside the service's folder may share a file with those inside.
 		if r.editor.Listing, err = p.Mirror.Units(commit, ""); err != nil {
@@ -128,7 +128,7 @@ func (p *Proposer) ProposeAll(ctx context.Context, commit string, book rules.Rul
 func (r proposalRun) proposeInOrder(ctx context.Context, all []desired.Cluster, book rules.Rules) (err error) {
 	notUpgraded := map[string]bool{}
 	for _, env := range append(slices.Clone(book.Environments), rules.Environment{}) {
-		clusters := slices.DeleteFunc(slices.Clone(all), func(c desired.Cluster) bool { return book.Of(c.File).Name != env.Name })
+		clusters := slices.DeleteFunc(slices.Clone(all), func(c desired.Cluster) bool { return book.EnvironmentFor(c.File).Name != env.Name })
 		waitsFor := slices.IndexFunc(env.After, func(name string) bool { return notUpgraded[name] })
 		recommended := Recommend(ctx, r.Channels, clusters, "")
 		notUpgraded[env.Name] = waitsFor >= 0 || len(recommended.Changes)+len(recommended.Failed) > 0
@@ -282,7 +282,7 @@ func (r proposalRun) reportUserCommits(ctx context.Context, pr host.OwnPullReque
 	if !alreadyProposed(pr, changes) {
 		body += "\n\nThe channel has newer recommendations: `quorate upgrade` adds them."
 	}
-	return r.Host.Keep(ctx, pr.Number, host.StickyComment{Name: "upgrade", Body: body})
+	return r.Host.UpsertComment(ctx, pr.Number, host.StickyComment{Name: "upgrade", Body: body})
 }
 
 // closeObsolete closes the pull request of an environment that no longer needs an upgrade. It replaces the body with one that

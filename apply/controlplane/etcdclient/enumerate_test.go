@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 )
 
 // A behaviour is how one member answers in the two rounds. The second judge reads only the flags: in which rounds the

@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/internal/kube"
 	"github.com/quorate/quorate/sim/kubetest"
 )
@@ -34,7 +34,7 @@ func TestMembersAreAskedThroughKubernetesAlone(t *testing.T) {
 		config, client := api.Start(t)
 		p := prober()
 		p.TLS = clients.client(t, &x509.Certificate{})
-		p.Forward = kube.Ports{Cluster: kube.New(client, nil), Config: func(context.Context) (*rest.Config, error) { return config, nil }}.Dial
+		p.Forward = kube.PortForwarder{Cluster: kube.New(client, nil), Config: func(context.Context) (*rest.Config, error) { return config, nil }}.Dial
 		p.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, fmt.Errorf("no route to host") }
 		return p
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 )
 
 var ids = map[string]uint64{"a": 0xa, "b": 0xb, "c": 0xc}

@@ -23,7 +23,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 	"go.uber.org/zap"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 )
 
 // authority is the etcd-clients-ca of a test.
@@ -97,7 +97,7 @@ func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Clus
 	var started []*embed.Etcd
 	for i, m := range []string{"a", "b", "c"} {
 		name := etcdManagerName(etcd, m)
-		_, peer := Place(cluster, etcd, m)
+		_, peer := MemberEndpoints(cluster, etcd, m)
 		host, _, _ := strings.Cut(peer, ":")
 		pair := a.issue(t, &x509.Certificate{
 			DNSNames: []string{name, host}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
@@ -123,7 +123,7 @@ func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Clus
 		}
 		t.Cleanup(func() { e.Server.HardStop(); e.Close() })
 		started = append(started, e)
-		client, _ := Place(cluster, etcd, m)
+		client, _ := MemberEndpoints(cluster, etcd, m)
 		c.Members = append(c.Members, Member{Name: m, Zone: "us-test-1" + m, Instance: "i-" + m, Peer: peer, Address: netip.AddrPortFrom(addresses.addr(i), client)})
 	}
 	for _, e := range started {

@@ -19,8 +19,8 @@ var portsOf = map[string]ports{
 	"leases": {4004, 2383, 4005},
 }
 
-// Place returns the client port of an etcd member, and the host and port of its peer URL, following the conventions of kops.
-func Place(cluster, etcd, member string) (client uint16, peer string) {
+// MemberEndpoints returns the client port of an etcd member, and the host and port of its peer URL, following the conventions of kops.
+func MemberEndpoints(cluster, etcd, member string) (client uint16, peer string) {
 	at := portsOf[etcd]
 	return at.client, net.JoinHostPort(etcdManagerName(etcd, member)+".internal."+cluster, strconv.Itoa(int(at.peer)))
 }

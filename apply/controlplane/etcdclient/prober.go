@@ -1,7 +1,7 @@
 // Package etcdclient probes the health of etcd members, and performs leadership transfers and maintenance.
 //
 // Start with [Prober.Observe]. It probes every member twice, with a short pause. buildReport, a pure function, turns the
-// responses into the input of apply/controlplane/quorum. [Prober.TransferLeadership] moves leadership away from a member whose
+// responses into the input of apply/quorum. [Prober.TransferLeadership] moves leadership away from a member whose
 // instance is about to be terminated. This package never changes the membership: etcd-manager does.
 //
 // A member is healthy only if all of this holds in both rounds:
@@ -28,7 +28,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 )
 

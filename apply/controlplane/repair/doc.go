@@ -41,19 +41,19 @@ const (
 	// Detach detaches a volume from a dead instance, and ForceDetach does so by force.
 	Detach      Verb = "detach"
 	ForceDetach Verb = "detach by force"
-	// End terminates an instance through its group, which launches a replacement.
-	End Verb = "end"
-	// Notice records on the group when an instance was first seen unhealthy.
-	Notice Verb = "notice"
-	// Halt stops the rollout of the whole cluster. StepBack pins the group to the last launch template version that worked.
-	Halt     Verb = "halt"
-	StepBack Verb = "step back"
-	// Return replaces the workers that do not run the version to which their group has rolled back.
-	Return Verb = "return"
+	// Terminate terminates an instance through its group, which launches a replacement.
+	Terminate Verb = "end"
+	// RecordUnhealthy records on the group when an instance was first seen unhealthy.
+	RecordUnhealthy Verb = "notice"
+	// Halt stops the rollout of the whole cluster. RollBack pins the group to the last launch template version that worked.
+	Halt          Verb = "halt"
+	RollBackGroup Verb = "step back"
+	// RollBackInstances replaces the workers that do not run the version to which their group has rolled back.
+	RollBackInstances Verb = "return"
 	// Restore restores the boot files of the launch template version that a group is pinned to.
 	Restore Verb = "restore"
-	// Forget removes the marks from a group that is healthy again.
-	Forget Verb = "forget"
+	// ClearMarks removes the marks from a group that is healthy again.
+	ClearMarks Verb = "forget"
 )
 
 // An Advice is the next repair action for one group. The zero value means that there is nothing to do or report.
@@ -70,5 +70,5 @@ type Advice struct {
 	Reason condition.Condition
 }
 
-// Nothing reports whether the advice is empty.
-func (a Advice) Nothing() bool { return a.Verb == "" }
+// IsEmpty reports whether the advice is empty.
+func (a Advice) IsEmpty() bool { return a.Verb == "" }

@@ -13,11 +13,11 @@ func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
 	halted := Group{Now: now, Desired: 1, Pinned: "1", Marks: Marks{Halt: Mark{At: now, Version: "2", Good: "1"}}}
 	for name, c := range map[string]struct {
 		group                   Group
-		etcd, balancer, kubelet Word
+		etcd, balancer, kubelet CheckResult
 		want                    Verb
 	}{
 		"only etcd works: the roll halts":                       {rolling, Healthy, Unhealthy, Unhealthy, Halt},
-		"only etcd works after the halt: the instance is ended": {halted, Healthy, Unhealthy, Unhealthy, End},
+		"only etcd works after the halt: the instance is ended": {halted, Healthy, Unhealthy, Unhealthy, Terminate},
 		"only our way to etcd is cut: nothing halts":            {rolling, Unhealthy, Healthy, Healthy, Wait},
 		"a late instance is not ready for a moment: it stays":   {halted, Healthy, Healthy, Unhealthy, Wait},
 	} {

@@ -12,7 +12,7 @@ import (
 // haltRollout returns the advice to halt the rollout, because the instance of the new launch template did not become healthy.
 func (g Group) haltRollout(instance Instance, where string, since time.Time, because string) Advice {
 	reason := condition.Of(condition.RollHalts, "where", where, "limit", g.readyLimit(), "version", instance.Version, "image", formatImageID(instance.Image), "why", because)
-	return Advice{Verb: Halt, Instance: instance.ID, Reason: reason.Begun(since)}
+	return Advice{Verb: Halt, Instance: instance.ID, Reason: reason.WithSince(since)}
 }
 
 // formatImageID returns " (image ID)", or "" if the ID is unknown.
@@ -28,8 +28,8 @@ func (g Group) HaltMark(a Advice, image string) Mark {
 	return g.withoutRollback(Mark{At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image})
 }
 
-// EndMark returns the mark to write before an instance is terminated. It keeps the replacement from being terminated in turn.
-func (g Group) EndMark(instance string) Mark {
+// TerminationMark returns the mark to write before an instance is terminated. It keeps the replacement from being terminated in turn.
+func (g Group) TerminationMark(instance string) Mark {
 	count := g.Marks.Ended.Count
 	if g.Marks.Ended.Instance != instance {
 		count++
@@ -56,7 +56,7 @@ func (n Node) rollBackIfHalted() Advice {
 	}
 	reason := condition.Of(condition.GroupStepsBack, "story", n.Group.describeHalt(n.Zone), "group", n.Ref, "version", n.Pinned)
 	reason = reason.Suffix(": instance " + instance.ID + " is terminated and replaced")
-	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.Marks.Halt.At)}
+	return Advice{Verb: Terminate, Instance: instance.ID, Reason: reason.WithSince(n.Marks.Halt.At)}
 }
 
 // FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
@@ -66,7 +66,7 @@ func (g Group) FailedValidation() bool { return g.Marks.Halt.Set() && g.Health.R
 // rollBackGroup returns the advice to pin the group to the last launch template version that worked.
 func (g Group) rollBackGroup(where string) Advice {
 	reason := condition.Of(condition.GroupStepsBack, "story", g.describeHalt(where), "group", g.Ref, "version", g.Marks.Halt.Good)
-	return Advice{Verb: StepBack, Reason: reason.Begun(g.Marks.Halt.At)}
+	return Advice{Verb: RollBackGroup, Reason: reason.WithSince(g.Marks.Halt.At)}
 }
 
 // reportHalt describes the state of a halted group for which there is no action to take now.
@@ -105,7 +105,7 @@ func (n Node) withOtherVersions(state string) string {
 func (g Group) waitWhileHalted(where, state string) Advice {
 	details := condition.Long{Whole: "; " + state + "; no other instance is replaced"}
 	reason := condition.Of(condition.RollHalted, "story", g.describeHalt(where), "state", details, "confirm", g.RetryID)
-	return Advice{Verb: Wait, Reason: g.withFixForward(reason).Begun(g.Marks.Halt.At)}
+	return Advice{Verb: Wait, Reason: g.withFixForward(reason).WithSince(g.Marks.Halt.At)}
 }
 
 // describeHalt says why the rollout halted. It returns a string, or a [condition.Long] if validation found the cause. The short

@@ -12,9 +12,9 @@ func nodeRules(n Node, a Advice, age time.Duration) []rule {
 	halted, trial := n.Marks.Halt.Set(), n.Marks.From.Set() && n.Pinned == "7"
 	recovered, current := len(n.Missing) == 0, n.Instances[0].Version == n.Pinned
 	confirmed := len(n.Witnesses) == 2 && n.Witnesses[1].Says == Unhealthy
-	repairs := a.Verb == End && !halted
+	repairs := a.Verb == Terminate && !halted
 	return []rule{
-		{"a node that has recovered stays", recovered && (a.Verb == End || a.Verb == Halt)},
+		{"a node that has recovered stays", recovered && (a.Verb == Terminate || a.Verb == Halt)},
 		{"a repair takes two witnesses, and none that disagrees", repairs && !confirmed},
 		{"an instance gets time to boot", (repairs || a.Verb == Halt) && age < 15*time.Minute},
 		{"an outage is recorded before it is repaired", repairs && !n.Marks.Unhealthy.Set()},
@@ -24,10 +24,10 @@ func nodeRules(n Node, a Advice, age time.Duration) []rule {
 		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].Holder != "i-new"},
 		{"an unproven template is not tried twice", repairs && trial && current},
 		{"only an instance of an unproven template halts a roll, once", a.Verb == Halt && (!trial || !current || halted)},
-		{"the pin goes back after a halt, and only then", (a.Verb == StepBack) != (halted && n.Pinned == "7")},
-		{"a step back terminates no instance of the good version", a.Verb == End && halted && current},
-		{"a halt is reported until it ends", halted && (a.Verb == Forget || a.Nothing())},
-		{"the way back stays until the new instance has recovered", a.Verb == Forget && (!recovered || !current)},
+		{"the pin goes back after a halt, and only then", (a.Verb == RollBackGroup) != (halted && n.Pinned == "7")},
+		{"a step back terminates no instance of the good version", a.Verb == Terminate && halted && current},
+		{"a halt is reported until it ends", halted && (a.Verb == ClearMarks || a.IsEmpty())},
+		{"the way back stays until the new instance has recovered", a.Verb == ClearMarks && (!recovered || !current)},
 		{"a running instance keeps its volume", a.Verb == Detach || a.Verb == ForceDetach},
 	}
 }
@@ -46,7 +46,7 @@ func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
 			wantRulesKept(t, n, a, nodeRules(n, a, age))
 		}
 	}
-	wantAllAdvised(t, advised, End, Halt, StepBack, Forget)
+	wantAllAdvised(t, advised, Terminate, Halt, RollBackGroup, ClearMarks)
 }
 
 func TestTerminationsAreCountedByInstance(t *testing.T) {
@@ -60,9 +60,9 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 		{"i-2", 2},
 		{"i-3", 3},
 	} {
-		g := Group{Now: now, Marks: Read(tags)}
-		tags[topology.TagEnded] = g.EndMark(step.instance).String()
-		if got := Read(tags).Ended; got.Count != step.count || got.Instance != step.instance {
+		g := Group{Now: now, Marks: ParseMarks(tags)}
+		tags[topology.TagTerminated] = g.TerminationMark(step.instance).String()
+		if got := ParseMarks(tags).Ended; got.Count != step.count || got.Instance != step.instance {
 			t.Errorf("after %+v the tag is %q", step, got)
 		}
 	}
@@ -86,7 +86,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 		"it has two instances for a moment":             master(time.Hour, unhealthy(time.Hour, "i-new"), another),
 		"the way back is recorded, and the pin is next": master(time.Hour, back, rolledFrom6, pinned6, instanceOf6, stepsToo),
 	} {
-		if a := n.Judge(); !a.Nothing() {
+		if a := n.Judge(); !a.IsEmpty() {
 			t.Errorf("%s: %q: %s", name, a.Verb, a.Reason)
 		}
 	}

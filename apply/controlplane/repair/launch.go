@@ -20,8 +20,8 @@ type Launch struct {
 	Succeeded time.Time
 }
 
-// Made describes a group's instances as the manifest specifies them. It is used in explanations of launch failures.
-type Made struct {
+// InstanceSpec describes a group's instances as the manifest specifies them. It is used in explanations of launch failures.
+type InstanceSpec struct {
 	InstanceType, Image string
 	// InstanceGroup is the name of the kops InstanceGroup.
 	InstanceGroup string
@@ -33,47 +33,47 @@ type launchError struct {
 	code    string
 	pattern *regexp.Regexp
 	// describe explains the error to the user. match holds the submatches of the pattern.
-	describe func(m Made, match []string) string
+	describe func(m InstanceSpec, match []string) string
 	actor    condition.Actor
 }
 
 // launchErrors match EC2's error messages as they appear in scaling activities. The Auto Scaling guide lists them under
 // "troubleshoot: instance launch failure".
 var launchErrors = []launchError{
-	{"InsufficientInstanceCapacity", regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`), func(m Made, match []string) string {
+	{"InsufficientInstanceCapacity", regexp.MustCompile(`sufficient (?:([a-z0-9.-]+) )?capacity in the Availability Zone you requested(?: \(([a-z0-9-]+)\))?`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("AWS has no %s in %s now, and keeps trying; use another machineType, or several (mixedInstancesPolicy)",
 			cmp.Or(match[1], m.InstanceType), cmp.Or(match[2], "that zone"))
 	}, condition.AWS},
-	{"InsufficientInstanceCapacity", regexp.MustCompile(`no Spot capacity available`), func(m Made, _ []string) string {
+	{"InsufficientInstanceCapacity", regexp.MustCompile(`no Spot capacity available`), func(m InstanceSpec, _ []string) string {
 		return "AWS has no spot capacity for it now, and keeps trying; use more types (mixedInstancesPolicy) or on-demand instances"
 	}, condition.AWS},
-	{"VcpuLimitExceeded", regexp.MustCompile(`current vCPU limit of (\d+)`), func(m Made, match []string) string {
+	{"VcpuLimitExceeded", regexp.MustCompile(`current vCPU limit of (\d+)`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("the account may run %s vCPUs of instances like %s in this region, and they are in use: ask for more in Service Quotas (%s), or terminate other instances",
 			match[1], m.InstanceType, vcpuQuota(m.InstanceType))
 	}, condition.Operator},
-	{"MaxSpotInstanceCountExceeded", regexp.MustCompile(`Max spot instance count exceeded`), func(Made, []string) string {
+	{"MaxSpotInstanceCountExceeded", regexp.MustCompile(`Max spot instance count exceeded`), func(InstanceSpec, []string) string {
 		return "the account's quota of spot instances is used up: ask for more in Service Quotas, or terminate other instances"
 	}, condition.Operator},
-	{"SpotMaxPriceTooLow", regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`), func(m Made, match []string) string {
+	{"SpotMaxPriceTooLow", regexp.MustCompile(`lower than the minimum required Spot request fulfillment price of ([0-9.]+)`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("spot instances cost %s now, more than the maxPrice of InstanceGroup %s", match[1], m.InstanceGroup)
 	}, condition.Author},
-	{"InvalidAMIID.NotFound", regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`), func(m Made, match []string) string {
+	{"InvalidAMIID.NotFound", regexp.MustCompile(`(?:image id '\[?|AMI ID ')(ami-[0-9a-f]+)\]?'(?: does not exist|.*no longer)`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("the image %s%s does not exist any more: change spec.image of InstanceGroup %s", match[1], formatImageName(m.Image, match[1]), m.InstanceGroup)
 	}, condition.Author},
-	{"InvalidAMIID.Unavailable", regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`), func(m Made, match []string) string {
+	{"InvalidAMIID.Unavailable", regexp.MustCompile(`(?:[Ii]mage|AMI)[^']*'\[?(ami-[0-9a-f]+)\]?' is (?:not available|not active|disabled|deregistered)`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("the image %s%s may not be used any more: change spec.image of InstanceGroup %s", match[1], formatImageName(m.Image, match[1]), m.InstanceGroup)
 	}, condition.Author},
-	{"Unsupported", regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`), func(m Made, match []string) string {
+	{"Unsupported", regexp.MustCompile(`instance type \(([^)]+)\) is not supported in your requested Availability Zone \(([^)]+)\)`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("%s has no %s: change spec.machineType of InstanceGroup %s, or the zones of its subnets", match[2], match[1], m.InstanceGroup)
 	}, condition.Author},
-	{"InvalidParameterValue", regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`), func(m Made, match []string) string {
+	{"InvalidParameterValue", regexp.MustCompile(`architecture '([^']+)' of the specified instance type does not match the architecture '([^']+)'`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("instances of type %s are %s, and the image %s is for %s: change spec.image or spec.machineType of InstanceGroup %s",
 			m.InstanceType, match[1], m.Image, match[2], m.InstanceGroup)
 	}, condition.Author},
-	{"InsufficientFreeAddressesInSubnet", regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`), func(m Made, match []string) string {
+	{"InsufficientFreeAddressesInSubnet", regexp.MustCompile(`not enough free addresses in (?:the )?subnet(?: '(subnet-[0-9a-f]+)')?`), func(m InstanceSpec, match []string) string {
 		return fmt.Sprintf("its %s has no free addresses left: terminate what is not needed there, or give InstanceGroup %s more subnets", strings.TrimSpace("subnet "+match[1]), m.InstanceGroup)
 	}, condition.Operator},
-	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ Made, match []string) string {
+	{"InvalidKeyPair.NotFound", regexp.MustCompile(`key pair '([^']+)' does not exist`), func(_ InstanceSpec, match []string) string {
 		return fmt.Sprintf("the key pair %s does not exist any more; the next reconcile recreates it if it belongs to the cluster", match[1])
 	}, condition.Operator},
 }
@@ -81,9 +81,9 @@ var launchErrors = []launchError{
 // launchFailedSuffix ends every launch failure message, and adds no information.
 const launchFailedSuffix = "Launching EC2 instance failed."
 
-// Explain turns the message of a failed launch into an explanation that begins with EC2's error code, and returns who can fix
+// ExplainLaunchFailure turns the message of a failed launch into an explanation that begins with EC2's error code, and returns who can fix
 // the problem. An unknown message is quoted.
-func Explain(message string, m Made) (sentence string, who condition.Actor) {
+func ExplainLaunchFailure(message string, m InstanceSpec) (sentence string, who condition.Actor) {
 	for _, r := range launchErrors {
 		if match := r.pattern.FindStringSubmatch(message); match != nil {
 			return r.code + ": " + r.describe(m, match), r.actor

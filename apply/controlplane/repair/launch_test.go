@@ -8,7 +8,7 @@ import (
 )
 
 func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
-	made := Made{InstanceType: "c7g.large", Image: "ubuntu/noble", InstanceGroup: "batch"}
+	made := InstanceSpec{InstanceType: "c7g.large", Image: "ubuntu/noble", InstanceGroup: "batch"}
 	for _, c := range []struct {
 		message, code string
 		who           condition.Actor
@@ -35,7 +35,7 @@ func TestAFailedLaunchNamesItsCodeItsRemedyAndWhoCanApplyIt(t *testing.T) {
 		{"The key pair 'admin' does not exist.", "InvalidKeyPair.NotFound", condition.Operator, []string{"admin"}},
 		{"A message that is new.", "AWS says", condition.Operator, []string{"A message that is new."}},
 	} {
-		got, who := Explain(c.message+" Launching EC2 instance failed. ", made)
+		got, who := ExplainLaunchFailure(c.message+" Launching EC2 instance failed. ", made)
 		if !strings.HasPrefix(got, c.code+": ") || who != c.who || strings.Contains(got, "Launching") {
 			t.Errorf("%q for %s, want %s for %s", got, who, c.code, c.who)
 		}
@@ -57,7 +57,7 @@ func TestAnExhaustedQuotaIsNamedByTheInstanceFamily(t *testing.T) {
 		"g5.xlarge": "G and VT", "vt1.3xlarge": "G and VT",
 		"p5.48xlarge": "P", "f1.2xlarge": "F", "x2gd.large": "X", "u-6tb1.56xlarge": "High Memory",
 	} {
-		if got, _ := Explain("your current vCPU limit of 0", Made{InstanceType: instanceType}); !strings.Contains(got, "On-Demand "+quota+" ") {
+		if got, _ := ExplainLaunchFailure("your current vCPU limit of 0", InstanceSpec{InstanceType: instanceType}); !strings.Contains(got, "On-Demand "+quota+" ") {
 			t.Errorf("%s: %q, want the quota %s", instanceType, got, quota)
 		}
 	}

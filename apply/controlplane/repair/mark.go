@@ -94,12 +94,12 @@ func parseMark(value string) Mark {
 	return m
 }
 
-// Read parses the marks in a group's tags.
-func Read(tags topology.Tags) Marks {
+// ParseMarks parses the marks in a group's tags.
+func ParseMarks(tags topology.Tags) Marks {
 	m := Marks{
 		Halt:      parseMark(tags[topology.TagHalted]),
 		From:      parseMark(tags[topology.TagRolledFrom]),
-		Ended:     parseMark(tags[topology.TagEnded]),
+		Ended:     parseMark(tags[topology.TagTerminated]),
 		Unhealthy: parseMark(tags[topology.TagUnhealthy]),
 	}
 	for _, key := range topology.MarkTags {

@@ -35,7 +35,7 @@ func TestEachMarkHasItsOwnTag(t *testing.T) {
 		tags[keys[i]] = mark(instance).String()
 	}
 	want := Marks{Ended: mark("i-1"), Halt: mark("i-2"), From: mark("i-3"), Unhealthy: mark("i-4"), Old: keys}
-	if d := cmp.Diff(want, Read(tags)); d != "" {
+	if d := cmp.Diff(want, ParseMarks(tags)); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
@@ -43,8 +43,8 @@ func TestEachMarkHasItsOwnTag(t *testing.T) {
 func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := master(time.Hour, back)
-		n.Marks = Read(topology.Tags{topology.TagHalted: value})
-		if a := n.Judge(); a.Verb != Forget {
+		n.Marks = ParseMarks(topology.Tags{topology.TagHalted: value})
+		if a := n.Judge(); a.Verb != ClearMarks {
 			t.Errorf("%q leads to %q: %s", value, a.Verb, a.Reason)
 		}
 	}
@@ -92,12 +92,12 @@ func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 		for _, seen := range []func(*Node){back, alone, unseen} {
 			for _, version := range []string{"6", "7"} {
 				n := master(time.Hour, seen)
-				n.Marks, n.Instances[0].Version = Read(tags), version
-				if a := n.Judge(); a.Verb == End || a.Verb == Halt {
+				n.Marks, n.Instances[0].Version = ParseMarks(tags), version
+				if a := n.Judge(); a.Verb == Terminate || a.Verb == Halt {
 					t.Fatalf("%q lead to %q: %s", tags, a.Verb, a.Reason)
 				}
 			}
 		}
 	}
-	tagged(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagEnded, topology.TagUnhealthy})
+	tagged(topology.Tags{}, []string{topology.TagHalted, topology.TagRolledFrom, topology.TagTerminated, topology.TagUnhealthy})
 }

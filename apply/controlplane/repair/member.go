@@ -40,5 +40,5 @@ func (n Node) reportDamagedMember() Advice {
 func (n Node) damagedMemberAdvice(member Member, why string) Advice {
 	instance := n.onlyInstance()
 	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)
-	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.unhealthySince(instance))}
+	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
 }

@@ -29,10 +29,10 @@ func TestWhatIsDoneAboutAMemberThatDoesNotStart(t *testing.T) {
 		{"corrupt, at once", []Member{corrupt}, false, false, short, Marks{}, Wait, condition.Operator},
 		{"one of two, in its time", []Member{main}, false, false, long, unhealthy(short), Wait, condition.AWS},
 		{"one of two, after its time", []Member{main}, false, false, long, unhealthy(long), Wait, condition.Operator},
-		{"both, after their time: it may be the instance", []Member{events, main}, false, false, long, unhealthy(long), End, condition.Service},
+		{"both, after their time: it may be the instance", []Member{events, main}, false, false, long, unhealthy(long), Terminate, condition.Service},
 		{"both, on the second instance, which boots", []Member{events, main}, false, false, short, second, "", ""},
 		{"both, on the second instance too", []Member{events, main}, false, false, long, second, Wait, condition.Operator},
-		{"a volume that is not there is no matter of data", []Member{main}, false, true, long, unhealthy(long), End, condition.Service},
+		{"a volume that is not there is no matter of data", []Member{main}, false, true, long, unhealthy(long), Terminate, condition.Service},
 		{"to be taken in by etcd-manager, however long that takes", nil, true, false, long, unhealthy(long), "", ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

@@ -17,7 +17,7 @@ type Group struct {
 	Now time.Time
 	// Limit is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
 	Limit time.Duration
-	Made  Made
+	Made  InstanceSpec
 	// Digest is the hash of the manifests.
 	Digest string
 	Marks  Marks
@@ -136,7 +136,7 @@ func applyRules[G any](group G, g Group, rules []repairRule[G]) Advice {
 			return Advice{}
 		default:
 			a.Group = g.Ref
-			a.Reason = a.Reason.On(g.Ref)
+			a.Reason = a.Reason.WithSubject(g.Ref)
 			return a
 		}
 	}
@@ -160,12 +160,12 @@ func (n Node) handleReadyNode() Advice {
 	if n.Marks.Halt.Set() {
 		return n.reportHalt()
 	}
-	if halt := n.haltIfUnhealthy(); !halt.Nothing() {
+	if halt := n.haltIfUnhealthy(); !halt.IsEmpty() {
 		return halt
 	}
 	rolloutUnfinished := n.Marks.From.Set() && (n.onlyInstance().Version != n.Pinned || n.Health.Unproven)
 	if len(n.Marks.Old) > 0 && !rolloutUnfinished && !n.Rolls {
-		return Advice{Verb: Forget}
+		return Advice{Verb: ClearMarks}
 	}
 	return Advice{Verb: noAction}
 }
@@ -200,14 +200,14 @@ func (n Node) handleMissingInstance() Advice {
 // handleLaunchFailure reports why the group cannot launch an instance. It halts the rollout if a new launch template has failed
 // to launch for longer than the limit.
 func (g Group) handleLaunchFailure(where string) Advice {
-	explanation, who := Explain(g.Launch.Failure, g.Made)
+	explanation, who := ExplainLaunchFailure(g.Launch.Failure, g.Made)
 	// Launches that failed before the roll began say nothing of the new template.
 	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.From.At}, time.Time.Compare).Add(g.readyLimit())
 	canHalt := g.isTemplateUnproven() && !g.Marks.Halt.Set()
 	if canHalt && g.Now.After(deadline) {
 		return g.haltRollout(Instance{Version: g.Pinned}, where, g.Launch.Since, explanation)
 	}
-	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", explanation).By(who)
+	reason := condition.Of(condition.GroupCannotLaunch, "group", g.Ref, "since", g.Now.Sub(g.Launch.Since), "why", explanation).WithActor(who)
 	reason.Since = g.Launch.Since
 	if canHalt {
 		reason.Until = deadline
@@ -236,14 +236,14 @@ func (n Node) skipIfBooting() Advice {
 func (n Node) waitForGracePeriod() Advice {
 	instance := n.onlyInstance()
 	mark := n.Marks.Unhealthy
-	doubt := !Condemned(n.Witnesses)
+	doubt := !IsConfirmedBroken(n.Witnesses)
 	switch {
 	case n.wasNeverReady(instance):
 		return Advice{}
 	case mark.Instance != instance.ID || mark.Doubt != doubt:
-		return Advice{Verb: Notice, Instance: instance.ID, Doubt: doubt, Reason: n.unhealthyReason(instance).Lasting(n.Now, n.Now.Add(n.Limit))}
+		return Advice{Verb: RecordUnhealthy, Instance: instance.ID, Doubt: doubt, Reason: n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.Limit))}
 	case n.Now.Sub(mark.At) < n.Limit:
-		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.unhealthyReason(instance).Lasting(mark.At, mark.At.Add(n.Limit))}
+		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.Limit))}
 	}
 	return Advice{}
 }
@@ -268,7 +268,7 @@ func (n Node) replacesTerminated(instance Instance) bool {
 // broken.
 func (n Node) unhealthyReason(instance Instance) condition.Condition {
 	is := "is unhealthy"
-	if !Condemned(n.Witnesses) {
+	if !IsConfirmedBroken(n.Witnesses) {
 		is = "may be unhealthy"
 	}
 	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Missing[0])
@@ -301,7 +301,7 @@ func (n Node) terminateUnhealthy() Advice {
 	}
 	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.Limit))
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
-	return Advice{Verb: End, Instance: instance.ID, Reason: reason.Begun(n.unhealthySince(instance))}
+	return Advice{Verb: Terminate, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
 }
 
 // unhealthySince returns when the instance was first seen unhealthy, or its launch time if that was not recorded.
@@ -317,11 +317,11 @@ func (n Node) reportRepeatedFailure() Advice {
 	instance := n.onlyInstance()
 	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Ended.Instance, instance.ID, n.Missing[0])
 	reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
-	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(instance.Launched)}
+	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.WithSince(instance.Launched)}
 }
 
-// Counts reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
+// IsActiveLifecycle reports whether an instance in the given Auto Scaling lifecycle state is active: not terminating, terminated, detaching
 // or detached.
-func Counts(lifecycle string) bool {
+func IsActiveLifecycle(lifecycle string) bool {
 	return !slices.Contains([]string{"Terminating", "Terminating:Wait", "Terminating:Proceed", "Terminated", "Detaching", "Detached"}, lifecycle)
 }

@@ -20,7 +20,7 @@ var (
 // master is one in zone b whose instance is not back since so long.
 func master(age time.Duration, change ...func(*Node)) Node {
 	m := Node{
-		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Made: Made{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
+		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Made: InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
 		Zone:      "b",
 		Instances: []Instance{{ID: "i-new", Version: "7", Image: "ami-7", Launched: now.Add(-age)}},
 		Missing:   []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
@@ -69,7 +69,7 @@ func unhealthy(ago time.Duration, instance string) func(*Node) {
 }
 
 // heard lets one more witness speak.
-func heard(says Word) func(*Node) {
+func heard(says CheckResult) func(*Node) {
 	return func(m *Node) { m.Witnesses = append(m.Witnesses, Witness{"node", says, "its node is ready"}) }
 }
 
@@ -101,19 +101,19 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 	}{
 		{"one that has recovered is left alone", master(time.Hour, back), "", "", "", ""},
 		{"one that boots is given its time", master(10 * time.Minute), "", "", "", ""},
-		{"one that is away is given its time from now on", master(20 * time.Minute), Notice, "i-new", "is unhealthy", condition.AWS},
+		{"one that is away is given its time from now on", master(20 * time.Minute), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
 		{"one that is away for a while is waited for", master(20*time.Minute, unhealthy(5*time.Minute, "i-new")), Wait, "i-new", "is unhealthy", condition.AWS},
-		{"that another instance was away says nothing", master(20*time.Minute, unhealthy(time.Hour, "i-old")), Notice, "i-new", "is unhealthy", condition.AWS},
-		{"one that stays away is ended", master(time.Hour, unhealthy(16*time.Minute, "i-new")), End, "i-new", "it is terminated, and", condition.Service},
-		{"one whose ending was begun is ended again", master(time.Hour, unhealthy(16*time.Minute, "i-new"), endedThis), End, "i-new", "it is terminated, and", condition.Service},
+		{"that another instance was away says nothing", master(20*time.Minute, unhealthy(time.Hour, "i-old")), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
+		{"one that stays away is ended", master(time.Hour, unhealthy(16*time.Minute, "i-new")), Terminate, "i-new", "it is terminated, and", condition.Service},
+		{"one whose ending was begun is ended again", master(time.Hour, unhealthy(16*time.Minute, "i-new"), endedThis), Terminate, "i-new", "it is terminated, and", condition.Service},
 		{"its successor gets the same time", master(14*time.Minute, endedBefore), "", "", "", ""},
 		{"a second one in a row is left to people", master(16*time.Minute, endedBefore), Wait, "i-new", "two instances in a row did not recover in b, i-before and now i-new", condition.Operator},
-		{"that it was in doubt for long does not count", master(time.Hour, inDoubt(time.Hour)), Notice, "i-new", "is unhealthy", condition.AWS},
+		{"that it was in doubt for long does not count", master(time.Hour, inDoubt(time.Hour)), RecordUnhealthy, "i-new", "is unhealthy", condition.AWS},
 		{"one word is not enough", master(time.Hour, inDoubt(16*time.Minute), alone), Wait, "i-new", "may be unhealthy: member b of etcd main is unhealthy; no other check confirms it (Kubernetes does not answer). One failed check is not enough to replace it", condition.Operator},
 		{"and has its time too", master(time.Hour, inDoubt(14*time.Minute), alone), Wait, "i-new", "may be unhealthy", condition.AWS},
-		{"that it was unhealthy before does not count then", master(time.Hour, unhealthy(16*time.Minute, "i-new"), alone), Notice, "i-new", "may be unhealthy", condition.AWS},
+		{"that it was unhealthy before does not count then", master(time.Hour, unhealthy(16*time.Minute, "i-new"), alone), RecordUnhealthy, "i-new", "may be unhealthy", condition.AWS},
 		{"one that is called well is left alone whoever else speaks", master(time.Hour, inDoubt(16*time.Minute), heard(Healthy)), Wait, "i-new", "but its node is ready", condition.Operator},
-		{"who knows nothing does not speak for it", master(time.Hour, unhealthy(16*time.Minute, "i-new"), heard(Unknown)), End, "i-new", "it is terminated, and", condition.Service},
+		{"who knows nothing does not speak for it", master(time.Hour, unhealthy(16*time.Minute, "i-new"), heard(Unknown)), Terminate, "i-new", "it is terminated, and", condition.Service},
 		{"the successor of one that was ended is not ended on one word either", master(16*time.Minute, endedBefore, alone), Wait, "i-new", "no other check confirms it", condition.Operator},
 		{"of one that nobody could ask nothing bad is said", master(time.Hour, unseen), Wait, "i-new", "cannot be observed: the health of member b of etcd main is unknown: no route to host", condition.Operator},
 		{"nor if that was so before", master(time.Hour, unseen, inDoubt(time.Hour)), Wait, "i-new", "cannot be observed", condition.Operator},
@@ -141,8 +141,8 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"never from an instance that runs", master(time.Hour, held("running", "attached")), Wait, "vol-1", "which is running and may write to it", condition.Operator},
 		{"nor from one that boots", master(time.Hour, held("pending", "attached")), Wait, "vol-1", "which is pending and may write to it", condition.Operator},
 		{"nor from one that nobody knows", master(time.Hour, held("", "attached")), Wait, "vol-1", "not known to be terminated", condition.Operator},
-		{"one that AWS forgot is dead", master(11*time.Minute, held(NotShown, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
-		{"one that AWS does not show yet is not", master(11*time.Minute, held(NotShown, "attached"), func(m *Node) { m.Volumes[0].Attached = now.Add(-50 * time.Minute) }),
+		{"one that AWS forgot is dead", master(11*time.Minute, held(StateNotListed, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
+		{"one that AWS does not show yet is not", master(11*time.Minute, held(StateNotListed, "attached"), func(m *Node) { m.Volumes[0].Attached = now.Add(-50 * time.Minute) }),
 			Wait, "vol-1", "may write to it", condition.Operator},
 
 		{"the first instance of a new template gets its time", master(14*time.Minute, rolledFrom6), "", "", "", ""},
@@ -150,8 +150,8 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"but not on one word", master(16*time.Minute, rolledFrom6, alone), Wait, "i-new", "One failed check is not enough to replace it", condition.Operator},
 		{"a template that makes no instance halts too", master(0, rolledFrom6, launchFails(16*time.Minute, "The image id '[ami-7]' does not exist. Launching EC2 instance failed.")), Halt, "", "b did not recover", condition.Service},
 		{"after its time", master(0, rolledFrom6, launchFails(14*time.Minute, noRoom)), Wait, "", "has failed to launch instances for 14 min", condition.AWS},
-		{"the group steps back first", master(time.Hour, rolledFrom6, haltedAt7), StepBack, "", "rolls back to version 6", condition.Service},
-		{"then its instance is ended", master(time.Hour, rolledFrom6, haltedAt7, pinned6), End, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
+		{"the group steps back first", master(time.Hour, rolledFrom6, haltedAt7), RollBackGroup, "", "rolls back to version 6", condition.Service},
+		{"then its instance is ended", master(time.Hour, rolledFrom6, haltedAt7, pinned6), Terminate, "i-new", "rolls back to version 6: instance i-new is terminated", condition.Service},
 		{"but not if it came back late", master(time.Hour, rolledFrom6, haltedAt7, pinned6, back), Wait, "", "(image ami-7); it recovered later, and stays on that version, c runs version 4; no other instance is replaced", condition.Author},
 		{"the old one gets its time again", master(time.Minute, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.AWS},
 		{"but not for ever", master(time.Hour, rolledFrom6, haltedAt7, pinned6, instanceOf6), Wait, "", "it rolls back to version 6: member b", condition.Author},
@@ -161,7 +161,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"a group that never had a good one stays", master(time.Hour, haltedAt7, neverGood, back), Wait, "", "there is none to roll back to", condition.Author},
 		{"a volume is let go of all the same", master(6*time.Minute, haltedAt7, pinned6, instanceOf6, held("terminated", "attached")), Detach, "vol-1", "it is detached", condition.Service},
 
-		{"marks go when the instance has recovered", master(time.Hour, back, rolledFrom6), Forget, "", "", ""},
+		{"marks go when the instance has recovered", master(time.Hour, back, rolledFrom6), ClearMarks, "", "", ""},
 		{"but not before it was replaced", master(time.Hour, back, rolledFrom6, instanceOf6), "", "", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -220,8 +220,8 @@ func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
 		before Verb
 		at     Verb
 	}{
-		"to boot":             {func(d time.Duration) Node { return master(d) }, "", Notice},
-		"to recover":          {func(d time.Duration) Node { return master(9*time.Hour, unhealthy(d, "i-new")) }, Wait, End},
+		"to boot":             {func(d time.Duration) Node { return master(d) }, "", RecordUnhealthy},
+		"to recover":          {func(d time.Duration) Node { return master(9*time.Hour, unhealthy(d, "i-new")) }, Wait, Terminate},
 		"to prove a template": {func(d time.Duration) Node { return master(d, rolledFrom6) }, "", Halt},
 	} {
 		for written, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, 5 * time.Minute: 5 * time.Minute, 2 * time.Hour: 2 * time.Hour} {
@@ -242,7 +242,7 @@ func TestAGroupCountsOnEveryInstanceThatIsNotLeavingIt(t *testing.T) {
 		false: "Terminating Terminating:Wait Terminating:Proceed Terminated Detaching Detached",
 	} {
 		for state := range strings.FieldsSeq(states) {
-			if Counts(state) != want {
+			if IsActiveLifecycle(state) != want {
 				t.Errorf("an instance that is %s counts: %t", state, !want)
 			}
 		}

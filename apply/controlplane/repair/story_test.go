@@ -48,7 +48,7 @@ func (s story) observe(letter byte) (story, Node, Advice) {
 	s.now, s.all, s.seen = s.now.Add(tick), s.all+string(letter), s.seen+string(letter)
 	n := master(0, observations[letter])
 	n.Now, n.Pinned, n.Instances, n.Volumes = s.now, s.pinned, []Instance{s.instance}, nil
-	n.Marks = Read(s.tags)
+	n.Marks = ParseMarks(s.tags)
 	if letter == 'w' {
 		s.ended = 0
 	}
@@ -59,20 +59,20 @@ func (s story) observe(letter byte) (story, Node, Advice) {
 func (s story) follow(n Node, a Advice) story {
 	s.tags = maps.Clone(s.tags)
 	switch a.Verb {
-	case Notice:
+	case RecordUnhealthy:
 		s.tags[topology.TagUnhealthy] = Mark{At: s.now, Instance: a.Instance, Doubt: a.Doubt}.String()
-	case Forget:
+	case ClearMarks:
 		for _, key := range n.Marks.Old {
 			delete(s.tags, key)
 		}
 	case Halt:
 		s.tags[topology.TagHalted] = n.HaltMark(a, "ami-7").String()
 		s.halts++
-	case StepBack:
+	case RollBackGroup:
 		s.pinned = n.Marks.Halt.Good
-	case End:
+	case Terminate:
 		if !n.Marks.Halt.Set() {
-			s.tags[topology.TagEnded] = n.EndMark(a.Instance).String()
+			s.tags[topology.TagTerminated] = n.TerminationMark(a.Instance).String()
 		}
 		s.instance = Instance{ID: fmt.Sprint("i-", len(s.all)), Version: s.pinned, Launched: s.now}
 		s.seen, s.ended = "", s.ended+1
@@ -101,7 +101,7 @@ func everyStory(t *testing.T, s story, length int, rules func(story, Node, Advic
 
 func TestAnInstanceIsEndedOnlyAfterItWasBrokenForItsWholeTime(t *testing.T) {
 	advised := everyStory(t, newStory("7", time.Hour), 6, func(s story, n Node, a Advice) []rule {
-		ends, last := a.Verb == End, s.seen[len(s.seen)-1]
+		ends, last := a.Verb == Terminate, s.seen[len(s.seen)-1]
 		// An outage of the zone neither speaks for an instance, nor lets it be ended.
 		outage := s.seen[strings.LastIndexAny(s.seen, "w1p?")+1:]
 		due := last == 'x' && len(strings.TrimLeft(outage, "z")) >= 3
@@ -111,13 +111,13 @@ func TestAnInstanceIsEndedOnlyAfterItWasBrokenForItsWholeTime(t *testing.T) {
 			{"an instance that stays broken is ended", !ends && s.ended == 0 && strings.HasSuffix(s.seen, "xxx") && s.instance.ID == "i-0"},
 			{"an operator is called for a successor that stays broken", s.ended > 0 && strings.HasSuffix(s.seen, "xx") && a.Reason.Who != condition.Operator},
 			{"only the instance that was observed is ended", ends && a.Instance != s.instance.ID},
-			{"the marks go as soon as it is well, and only then", (a.Verb == Forget) != (last == 'w' && len(s.tags) > 0)},
-			{"without a roll nothing halts", a.Verb == Halt || a.Verb == StepBack},
+			{"the marks go as soon as it is well, and only then", (a.Verb == ClearMarks) != (last == 'w' && len(s.tags) > 0)},
+			{"without a roll nothing halts", a.Verb == Halt || a.Verb == RollBackGroup},
 			{"an outage is reported once the instance had its time to boot", last != 'w' && s.now.Sub(s.instance.Launched) > 15*time.Minute && a.Reason.Code == ""},
-			{"an advice names its group", !a.Nothing() && (a.Group != group || a.Reason.About != group.String())},
+			{"an advice names its group", !a.IsEmpty() && (a.Group != group || a.Reason.About != group.String())},
 		}
 	})
-	wantAllAdvised(t, advised, Notice, Wait, End, Forget)
+	wantAllAdvised(t, advised, RecordUnhealthy, Wait, Terminate, ClearMarks)
 }
 
 func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
@@ -129,14 +129,14 @@ func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
 		halt := Mark{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", Good: "6", Image: "ami-7"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == Halt) != (onTrial && failing && len(s.all) > 1)},
-			{"no instance is ended while its template is on trial", a.Verb == End && onTrial},
+			{"no instance is ended while its template is on trial", a.Verb == Terminate && onTrial},
 			{"the halt records the instance, the bad version and the good one", s.halts > 0 && n.Marks.Halt != halt},
-			{"the group steps back right after the halt, whatever is observed", (a.Verb == StepBack) != (s.halts > 0 && s.pinned == "7")},
+			{"the group steps back right after the halt, whatever is observed", (a.Verb == RollBackGroup) != (s.halts > 0 && s.pinned == "7")},
 			{"then the instance of the bad version is ended if two witnesses agree, and no other",
-				s.pinned == "6" && (a.Verb == End) != (s.instance.Version == "7" && (failing || last == 'z'))},
-			{"a halt is always reported, and never forgotten", s.halts > 0 && (a.Reason.Code == "" || a.Verb == Forget)},
+				s.pinned == "6" && (a.Verb == Terminate) != (s.instance.Version == "7" && (failing || last == 'z'))},
+			{"a halt is always reported, and never forgotten", s.halts > 0 && (a.Reason.Code == "" || a.Verb == ClearMarks)},
 			{"a template that worked once leaves no way back", s.halts == 0 && strings.Contains(s.all[:len(s.all)-1], "w") && n.Marks.From.Set()},
 		}
 	})
-	wantAllAdvised(t, advised, Halt, StepBack, End, Forget)
+	wantAllAdvised(t, advised, Halt, RollBackGroup, Terminate, ClearMarks)
 }

@@ -57,16 +57,16 @@ func (n Node) detachAdvice(v Volume, instance Instance) Advice {
 	switch {
 	case v.isHolderStopped(n.Now) && waited >= ForceAfter:
 		a.Verb = ForceDetach
-		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).Begun(since)
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", " by force", "instance", instance.ID).WithSince(since)
 	case (v.isHolderStopped(n.Now) || v.isHolderStopping()) && v.Attachment != "detaching":
 		a.Verb = Detach
-		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).Lasting(since, since.Add(ForceAfter))
+		a.Reason = condition.Of(condition.VolumeDetached, "attachment", attachment, "how", "", "instance", instance.ID).WithPeriod(since, since.Add(ForceAfter))
 	case v.isHolderStopped(n.Now) || v.isHolderStopping():
 		a.Verb = Wait
-		a.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).Lasting(since, since.Add(ForceAfter))
+		a.Reason = condition.Of(condition.VolumeDetaching, "attachment", attachment).WithPeriod(since, since.Add(ForceAfter))
 	default:
 		a.Verb = Wait
-		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).Begun(since)
+		a.Reason = condition.Of(condition.VolumeInUse, "attachment", attachment).WithSince(since)
 	}
 	return a
 }
@@ -77,18 +77,18 @@ func (v Volume) isHolderStopped(now time.Time) bool {
 	switch v.HolderState {
 	case "terminated", "stopped":
 		return true
-	case NotShown:
+	case StateNotListed:
 		return !v.Attached.IsZero() && now.Sub(v.Attached) > terminatedVisibleFor
 	}
 	return false
 }
 
-// NotShown is the state of an instance that EC2 does not list.
-const NotShown = "not shown by AWS"
+// StateNotListed is the state of an instance that EC2 does not list.
+const StateNotListed = "not shown by AWS"
 
-// MayLose reports whether the holder's state allows the volume to be detached. Detaching by force needs the holder to have
+// CanDetach reports whether the holder's state allows the volume to be detached. Detaching by force needs the holder to have
 // stopped; otherwise it is enough that it is stopping.
-func (v Volume) MayLose(force bool, now time.Time) bool {
+func (v Volume) CanDetach(force bool, now time.Time) bool {
 	return v.isHolderStopped(now) || !force && v.isHolderStopping()
 }
 

@@ -19,15 +19,15 @@ var holders = []struct {
 	{"terminated", time.Time{}, true, true},
 	{"", now.Add(-2 * time.Hour), false, false},
 	{"a state that EC2 adds later", now.Add(-2 * time.Hour), false, false},
-	{NotShown, now.Add(-61 * time.Minute), true, true},
-	{NotShown, now.Add(-59 * time.Minute), false, false},
-	{NotShown, time.Time{}, false, false},
+	{StateNotListed, now.Add(-61 * time.Minute), true, true},
+	{StateNotListed, now.Add(-59 * time.Minute), false, false},
+	{StateNotListed, time.Time{}, false, false},
 }
 
 func TestTheCheckRightBeforeADetachGoesByTheStateOfTheInstance(t *testing.T) {
 	for _, h := range holders {
 		v := Volume{HolderState: h.state, Attached: h.attached}
-		if detach, force := v.MayLose(false, now), v.MayLose(true, now); detach != h.detach || force != h.force {
+		if detach, force := v.CanDetach(false, now), v.CanDetach(true, now); detach != h.detach || force != h.force {
 			t.Errorf("%+v: detach %t, force %t", h, detach, force)
 		}
 	}
@@ -56,7 +56,7 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, ended, launched, a, want)
 				}
 				n.Volumes[2].Ending = true
-				if a := n.Judge(); !a.Nothing() {
+				if a := n.Judge(); !a.IsEmpty() {
 					t.Fatalf("%+v: %q while its group is still terminating it", h, a.Verb)
 				}
 			}

@@ -10,24 +10,24 @@ import (
 // instance by different network paths. Only the etcd check depends on Quorate's own connection to the instance.
 type Witness struct {
 	Name string // "etcd", "load balancer"
-	Says Word
+	Says CheckResult
 	// Why explains the result, or why the check could not be made.
 	Why string
 }
 
-// Word is the result of a health check. It is Unknown if the check was not made or was inconclusive.
-type Word int
+// CheckResult is the result of a health check. It is Unknown if the check was not made or was inconclusive.
+type CheckResult int
 
 // The results of a health check.
 const (
-	Unknown Word = iota
+	Unknown CheckResult = iota
 	Healthy
 	Unhealthy
 )
 
-// Condemned reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
+// IsConfirmedBroken reports whether an instance is confirmed to be broken, and may be terminated: at least two checks say unhealthy, and
 // none says healthy.
-func Condemned(all []Witness) bool {
+func IsConfirmedBroken(all []Witness) bool {
 	return Failing(all) && !slices.ContainsFunc(all, func(w Witness) bool { return w.Says == Healthy })
 }
 
@@ -45,7 +45,7 @@ func Failing(all []Witness) bool {
 
 // waitIfUnobservable waits if the instance's only problem is that it cannot be observed, which is no evidence that it is broken.
 func (n Node) waitIfUnobservable() Advice {
-	isObserved := func(c condition.Condition) bool { return !c.Unseen() }
+	isObserved := func(c condition.Condition) bool { return !c.IsUnobservable() }
 	saysUnhealthy := func(w Witness) bool { return w.Says == Unhealthy }
 	instance := n.onlyInstance()
 	timerRunning := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Doubt // waitForGracePeriod must reset it
@@ -58,12 +58,12 @@ func (n Node) waitIfUnobservable() Advice {
 // waitIfUnconfirmed keeps waiting after the grace period if the checks do not confirm that the instance is broken. Quorate's own
 // connection to it may be down.
 func (n Node) waitIfUnconfirmed() Advice {
-	if Condemned(n.Witnesses) {
+	if IsConfirmedBroken(n.Witnesses) {
 		return Advice{}
 	}
 	instance := n.onlyInstance()
 	reason := condition.Of(condition.NodeInDoubt, "what", n.unhealthyReason(instance), "doubt", describeDoubt(n.Witnesses))
-	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.Begun(n.unhealthySince(instance))}
+	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
 }
 
 // describeDoubt says why the instance is not confirmed to be broken: a check says healthy, or too few say unhealthy.

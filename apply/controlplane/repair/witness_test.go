@@ -9,7 +9,7 @@ import (
 // The second judge is a pattern over one character for each of the five witnesses.
 func TestANodeIsTerminatedExactlyIfTwoWitnessesAgreeAndNoneDisagrees(t *testing.T) {
 	broken := regexp.MustCompile(`^\?*(-\?*){2,}$`)
-	words := map[byte]Word{'?': Unknown, '+': Healthy, '-': Unhealthy}
+	words := map[byte]CheckResult{'?': Unknown, '+': Healthy, '-': Unhealthy}
 	var hear func(said string)
 	hear = func(said string) {
 		n := master(2*time.Hour, unhealthy(time.Hour, "i-new"))
@@ -19,7 +19,7 @@ func TestANodeIsTerminatedExactlyIfTwoWitnessesAgreeAndNoneDisagrees(t *testing.
 		}
 		want := broken.MatchString(said)
 		n.Marks.Unhealthy.Doubt = !want // they have said the same for an hour
-		if a := n.Judge(); (a.Verb == End) != want || (a.Verb == Wait) == want {
+		if a := n.Judge(); (a.Verb == Terminate) != want || (a.Verb == Wait) == want {
 			t.Errorf("the witnesses %q lead to %q: %s", said, a.Verb, a.Reason)
 		}
 		for c := range words {

@@ -77,7 +77,7 @@ func (w Workers) handleHalt() Advice {
 	}
 	if slices.ContainsFunc(w.Instances, needsRollback) {
 		reason := condition.Of(condition.GroupStepsBack, "story", w.describeHalt(w.groupName()), "group", w.Ref, "version", h.Good)
-		return Advice{Verb: Return, Reason: reason.Begun(h.At)}
+		return Advice{Verb: RollBackInstances, Reason: reason.WithSince(h.At)}
 	}
 	return w.waitWhileHalted(w.groupName(), "the group runs version "+h.Good+" again")
 }
@@ -88,7 +88,7 @@ func (w Workers) checkLaunches() Advice {
 	if w.Launch.Failure == "" || len(w.activeInstances()) >= max(w.Desired, 1) {
 		return Advice{}
 	}
-	if w.isTemplateUnproven() && w.hasReadyNewInstance() && !w.checkCanary().Nothing() {
+	if w.isTemplateUnproven() && w.hasReadyNewInstance() && !w.checkCanary().IsEmpty() {
 		return Advice{}
 	}
 	if !w.Judged || w.hasReadyNewInstance() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
@@ -105,13 +105,13 @@ func (w Workers) checkCanary() Advice {
 	}
 	attached := w.activeInstances()
 	if len(attached) == 0 && w.Desired == 0 {
-		return Advice{Verb: Forget} // an empty group cannot test the template
+		return Advice{Verb: ClearMarks} // an empty group cannot test the template
 	}
 	if w.Health.Overdue != "" && w.Judged {
 		return w.haltRollout(Instance{ID: w.Health.Instance, Version: w.Pinned}, w.groupName(), w.Health.Since, w.Health.Overdue)
 	}
 	if w.hasReadyNewInstance() && w.isComplete() {
-		return Advice{Verb: Forget}
+		return Advice{Verb: ClearMarks}
 	}
 	if w.hasReadyNewInstance() {
 		return Advice{}
@@ -149,7 +149,7 @@ func (w Workers) handleHealthyGroup() Advice {
 		return Advice{}
 	}
 	if len(w.Marks.Old) > 0 && !w.Rolls && !w.isTemplateUnproven() {
-		return Advice{Verb: Forget}
+		return Advice{Verb: ClearMarks}
 	}
 	return Advice{Verb: noAction}
 }
@@ -160,9 +160,9 @@ func (w Workers) skipIfControlPlaneDown() Advice { return noActionIf(!w.Judged) 
 // have pods that cannot be drained.
 const establishedAgeFactor = 4
 
-// Suspect reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
+// IsOverdue reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
 // is broken. A much older instance is exempt, unless its termination has already begun.
-func (w Workers) Suspect(m Worker) bool {
+func (w Workers) IsOverdue(m Worker) bool {
 	age := w.Now.Sub(m.Launched)
 	isOverdue := !m.Joined && age > w.readyLimit()
 	isExempt := age > establishedAgeFactor*w.readyLimit() && w.Marks.Ended.Instance != m.ID
@@ -185,7 +185,7 @@ func (w Workers) terminateUnjoined() Advice {
 		case m.Joined, w.Rolls && !m.New: // the rollout replaces broken old instances first
 		case w.Now.Sub(m.Launched) <= w.Limit:
 			return Advice{Verb: noAction} // still booting: wait to see whether it joins
-		case w.Suspect(m) && Condemned(m.Witnesses), w.exceedsTerminationLimit(m):
+		case w.IsOverdue(m) && IsConfirmedBroken(m.Witnesses), w.exceedsTerminationLimit(m):
 			late = append(late, m)
 		default:
 			fallback = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.Why, "doubt", describeDoubt(m.Witnesses))}
@@ -198,9 +198,9 @@ func (w Workers) terminateUnjoined() Advice {
 	if w.exceedsTerminationLimit(m) {
 		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.Why, w.Marks.Ended.Count)
 		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
-		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.Begun(m.Launched)}
+		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
 	}
 	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.Limit), m.Why)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
-	return Advice{Verb: End, Instance: m.ID, Reason: reason.Begun(m.Launched)}
+	return Advice{Verb: Terminate, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
 }

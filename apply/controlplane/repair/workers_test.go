@@ -34,14 +34,14 @@ var (
 	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
 )
 
-func saying(words ...Word) (all []Witness) {
+func saying(words ...CheckResult) (all []Witness) {
 	for _, word := range words {
 		all = append(all, Witness{Says: word})
 	}
 	return all
 }
 
-func judgedBy(w Worker, words ...Word) Worker { w.Witnesses = saying(words...); return w }
+func judgedBy(w Worker, words ...CheckResult) Worker { w.Witnesses = saying(words...); return w }
 
 func outdated(w Worker) Worker { w.New = false; return w }
 func detached(w Worker) Worker { w.Detached = true; return w }
@@ -62,7 +62,7 @@ func rollHalted(w *Workers) {
 
 func terminated(count int, last string) func(*Workers) {
 	return func(w *Workers) {
-		w.Marks.Ended, w.Marks.Old = Mark{At: now, Count: count, Instance: last}, append(w.Marks.Old, topology.TagEnded)
+		w.Marks.Ended, w.Marks.Old = Mark{At: now, Count: count, Instance: last}, append(w.Marks.Old, topology.TagTerminated)
 	}
 }
 
@@ -81,25 +81,25 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 	}{
 		{"a healthy group is left alone", pool(of{working, working}), "", "", ""},
 		{"an instance gets time to join", pool(of{working, booting}), "", "", ""},
-		{"then it is terminated", pool(of{working, overdue}), End, "i-1", condition.NodeEnded},
+		{"then it is terminated", pool(of{working, overdue}), Terminate, "i-1", condition.NodeEnded},
 		{"not on the word of one witness", pool(of{judgedBy(overdue, Unhealthy, Unknown)}), Wait, "i-0", condition.WorkerNotReady},
 		{"nor against the word of one", pool(of{judgedBy(overdue, Unhealthy, Unhealthy, Healthy)}), Wait, "i-0", condition.WorkerNotReady},
 		{"nor if the second takes its word back during the drain", pool(of{judgedBy(overdue, Unhealthy)}, terminated(3, "i-0")), Wait, "i-0", condition.WorkerNotReady},
-		{"one in doubt holds up no other repair", pool(of{judgedBy(stuck, Unhealthy), overdue}), End, "i-1", condition.NodeEnded},
+		{"one in doubt holds up no other repair", pool(of{judgedBy(stuck, Unhealthy), overdue}), Terminate, "i-1", condition.NodeEnded},
 		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.Limit = time.Hour }), "", "", ""},
-		{"the oldest goes first", pool(of{overdue, stuck, overdue}), End, "i-1", condition.NodeEnded},
-		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), End, "i-1", condition.NodeEnded},
-		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), End, "i-0", condition.NodeEnded},
+		{"the oldest goes first", pool(of{overdue, stuck, overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), Terminate, "i-1", condition.NodeEnded},
+		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), Terminate, "i-0", condition.NodeEnded},
 		{"one that has run for long is left to the operator", pool(of{working, missed}), Wait, "i-1", condition.WorkerNotReady},
-		{"and holds up no other repair", pool(of{missed, overdue}), End, "i-1", condition.NodeEnded},
-		{"a repair that was begun is finished, however long the drain takes", pool(of{missed}, terminated(1, "i-0")), End, "i-0", condition.NodeEnded},
+		{"and holds up no other repair", pool(of{missed, overdue}), Terminate, "i-1", condition.NodeEnded},
+		{"a repair that was begun is finished, however long the drain takes", pool(of{missed}, terminated(1, "i-0")), Terminate, "i-0", condition.NodeEnded},
 		{"the end of a row of failures is told for as long as it lasts", pool(of{missed}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
-		{"a third in a row is terminated", pool(of{overdue}, terminated(2, "i-gone")), End, "i-0", condition.NodeEnded},
-		{"also if the call has to be repeated", pool(of{overdue}, terminated(3, "i-0")), End, "i-0", condition.NodeEnded},
+		{"a third in a row is terminated", pool(of{overdue}, terminated(2, "i-gone")), Terminate, "i-0", condition.NodeEnded},
+		{"also if the call has to be repeated", pool(of{overdue}, terminated(3, "i-0")), Terminate, "i-0", condition.NodeEnded},
 		{"a fourth is left to the operator", pool(of{overdue}, terminated(3, "i-gone")), Wait, "i-0", condition.ReplacementsFailing},
 		{"the count stays until the successor is launched", pool(of{working}, oneShort, terminated(2, "i-gone")), "", "", ""},
 		{"and while it boots", pool(of{working, booting}, terminated(2, "i-gone")), "", "", ""},
-		{"it is reset when the successor has joined", pool(of{working, working}, terminated(2, "i-gone")), Forget, "", ""},
+		{"it is reset when the successor has joined", pool(of{working, working}, terminated(2, "i-gone")), ClearMarks, "", ""},
 
 		{"failing launches are explained", pool(of{working}, oneShort, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
 		{"a detached instance does not fill the gap", pool(of{detached(working)}, noCapacityFor(time.Hour)), Wait, "", condition.GroupCannotLaunch},
@@ -109,17 +109,17 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		{"then the roll halts", pool(of{outdated(working), overdue}, onTrial), Halt, "i-1", condition.RollHalts},
 		{"one witness is enough to halt", pool(of{outdated(working), judgedBy(overdue, Unhealthy)}, onTrial), Halt, "i-1", condition.RollHalts},
 		{"an old instance says nothing of the new template", pool(of{outdated(stuck)}, onTrial), "", "", ""},
-		{"one ready instance proves the template", pool(of{overdue, working}, onTrial), Forget, "", ""},
-		{"a group of size zero has nothing to prove", pool(nil, onTrial), Forget, "", ""},
+		{"one ready instance proves the template", pool(of{overdue, working}, onTrial), ClearMarks, "", ""},
+		{"a group of size zero has nothing to prove", pool(nil, onTrial), ClearMarks, "", ""},
 		{"a group that waits for its first instance has", pool(nil, oneShort, onTrial), "", "", ""},
 		{"the way back stays while the pin is about to move", pool(of{working}, onTrial, steppedBack, rolling), "", "", ""},
 		{"a template that does not launch gets time", pool(nil, oneShort, onTrial, noCapacityFor(14*time.Minute)), Wait, "", condition.GroupCannotLaunch},
 		{"then it halts the roll too", pool(nil, oneShort, onTrial, noCapacityFor(16*time.Minute)), Halt, "", condition.RollHalts},
 
-		{"after a halt the pin moves first", pool(of{overdue}, rollHalted), StepBack, "", condition.GroupStepsBack},
-		{"also if the canary came late", pool(of{working}, onTrial, rollHalted), StepBack, "", condition.GroupStepsBack},
-		{"then the instances follow", pool(of{working, outdated(overdue)}, rollHalted, steppedBack), Return, "", condition.GroupStepsBack},
-		{"a detached one is not left behind", pool(of{working, detached(working)}, rollHalted, steppedBack), Return, "", condition.GroupStepsBack},
+		{"after a halt the pin moves first", pool(of{overdue}, rollHalted), RollBackGroup, "", condition.GroupStepsBack},
+		{"also if the canary came late", pool(of{working}, onTrial, rollHalted), RollBackGroup, "", condition.GroupStepsBack},
+		{"then the instances follow", pool(of{working, outdated(overdue)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
+		{"a detached one is not left behind", pool(of{working, detached(working)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
 		{"then the group waits for a commit", pool(of{working, leaving(outdated(overdue))}, rollHalted, steppedBack), Wait, "", condition.RollHalted},
 		{"without a good version it stays", pool(of{overdue}, rollHalted, func(w *Workers) { w.Marks.Halt.Good = "" }), Wait, "", condition.RollHalted},
 	} {
@@ -180,20 +180,20 @@ func workerRules(w Workers, a Advice) []rule {
 	}
 	halted, trial := w.Marks.Halt.Set(), w.Marks.From.Set() && w.Pinned == "7"
 	return []rule{
-		{"an instance that has joined may run pods, and is not terminated", a.Verb == End && target.Joined},
-		{"no instance is terminated on one word", a.Verb == End && len(target.Witnesses) < 2},
-		{"an instance that has run for long is not terminated", a.Verb == End && target.Launched.Equal(missed.Launched)},
-		{"only an instance of the group is terminated", a.Verb == End && (target.ID == "" || target.Detached || target.Leaving)},
-		{"none is terminated while one boots", a.Verb == End && coming},
-		{"at most three are terminated in a row", a.Verb == End && w.Marks.Ended.Count == 3},
-		{"a canary is not replaced by another", a.Verb == End && trial && !proven},
+		{"an instance that has joined may run pods, and is not terminated", a.Verb == Terminate && target.Joined},
+		{"no instance is terminated on one word", a.Verb == Terminate && len(target.Witnesses) < 2},
+		{"an instance that has run for long is not terminated", a.Verb == Terminate && target.Launched.Equal(missed.Launched)},
+		{"only an instance of the group is terminated", a.Verb == Terminate && (target.ID == "" || target.Detached || target.Leaving)},
+		{"none is terminated while one boots", a.Verb == Terminate && coming},
+		{"at most three are terminated in a row", a.Verb == Terminate && w.Marks.Ended.Count == 3},
+		{"a canary is not replaced by another", a.Verb == Terminate && trial && !proven},
 		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.Judged},
 		{"only a template on trial halts a roll", a.Verb == Halt && !trial},
 		{"a template with a ready instance halts no roll", a.Verb == Halt && proven},
-		{"the way back stays until the template is proven", a.Verb == Forget && trial && !proven},
-		{"a halted group only goes back or waits", halted && a.Verb != StepBack && a.Verb != Return && a.Verb != Wait},
-		{"the pin goes back after a halt, and only then", (a.Verb == StepBack) != (halted && w.Pinned == "7")},
-		{"instances go back only after a halt", a.Verb == Return && !halted},
+		{"the way back stays until the template is proven", a.Verb == ClearMarks && trial && !proven},
+		{"a halted group only goes back or waits", halted && a.Verb != RollBackGroup && a.Verb != RollBackInstances && a.Verb != Wait},
+		{"the pin goes back after a halt, and only then", (a.Verb == RollBackGroup) != (halted && w.Pinned == "7")},
+		{"instances go back only after a halt", a.Verb == RollBackInstances && !halted},
 	}
 }
 
@@ -210,5 +210,5 @@ func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
 			}
 		}
 	}
-	wantAllAdvised(t, advised, End, Halt, StepBack, Return, Forget)
+	wantAllAdvised(t, advised, Terminate, Halt, RollBackGroup, RollBackInstances, ClearMarks)
 }

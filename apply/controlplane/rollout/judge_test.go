@@ -93,9 +93,9 @@ func (p *plane) reconcile(i int) error {
 			return nil
 		case TakeBackup:
 			p.backup, p.taken, f.Backups[0].Pending = p.clock, false, "begun"
-		case Settle:
+		case UpdateGroup:
 			f.Settled = true
-		case Begin:
+		case MarkLeaving:
 			m.marked, f.Leaving = true, true
 		case Deregister:
 			if p.serves(i) && p.others(i) == 0 {
@@ -121,7 +121,7 @@ func (p *plane) reconcile(i int) error {
 			if err := p.judge(i); err != nil {
 				return err
 			}
-			p.instance[i] = instance{at: Out, booting: 5}
+			p.instance[i] = instance{at: Deregistered, booting: 5}
 			return nil
 		case Release:
 			m.at, m.draining, m.cordoned, m.marked = Registered, 0, false, false
@@ -180,7 +180,7 @@ func (p *plane) moment() {
 		m := &p.instance[i]
 		if m.draining > 0 {
 			if m.draining--; m.draining == 0 && m.at == Draining {
-				m.at = Out
+				m.at = Deregistered
 			}
 		}
 		if m.booting > 0 {

@@ -39,7 +39,7 @@ type Replacement struct {
 	Balancers []Balancer
 	Node      Node
 
-	// The moves that this reconcile has made: Settle, TransferLeadership, CheckAgain and Terminate. They are not persisted.
+	// The moves that this reconcile has made: UpdateGroup, TransferLeadership, CheckAgain and Terminate. They are not persisted.
 	Settled, HandedOver, Sure, Ended bool
 }
 
@@ -75,9 +75,9 @@ type State int
 
 // The registration states. An instance counts as Registered unless it is known to be draining or out.
 const (
-	Registered State = iota
-	Draining         // gets no new connections; open ones may finish
-	Out              // not registered
+	Registered   State = iota
+	Draining           // gets no new connections; open ones may finish
+	Deregistered       // not registered
 )
 
 // A Node is the instance in Kubernetes.
@@ -100,10 +100,10 @@ type Verb string
 const (
 	// TakeBackup takes a snapshot of the etcd clusters that lack one.
 	TakeBackup Verb = "snapshot"
-	// Settle writes the settings of the group, and pins it to the template that is wanted.
-	Settle Verb = "settle"
-	// Begin tags the instance as leaving. From then on its zone counts as in progress, also for other processes.
-	Begin Verb = "begin"
+	// UpdateGroup writes the settings of the group, and pins it to the template that is wanted.
+	UpdateGroup Verb = "settle"
+	// MarkLeaving tags the instance as leaving. From then on its zone counts as in progress, also for other processes.
+	MarkLeaving Verb = "begin"
 	// Deregister takes the instance out of its load balancers.
 	Deregister Verb = "deregister"
 	// Drain performs one step of draining the node.
@@ -141,13 +141,13 @@ func (r Replacement) Next() Move {
 	case !r.Open:
 		return Move{Wait: r.Closed}
 	case r.ID == "" && !r.Settled:
-		return Move{Verb: Settle}
+		return Move{Verb: UpdateGroup}
 	case r.ID == "":
 		return Move{}
 	case r.missingBackup().Code != "":
 		return Move{Wait: r.missingBackup()}
 	case !r.Settled:
-		return Move{Verb: Settle}
+		return Move{Verb: UpdateGroup}
 	}
 	return r.nextToTakeOutOfService()
 }
@@ -176,8 +176,8 @@ func (r Replacement) nextToTakeOutOfService() Move {
 	case dependentBalancer != "" && !r.Leaving:
 		return Move{Wait: condition.Of(condition.LastToServe, "instance", r.ID, "balancer", dependentBalancer)}
 	case !r.Leaving:
-		return Move{Verb: Begin}
-	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.SentClientsBy):
+		return Move{Verb: MarkLeaving}
+	case !r.Downtime && slices.ContainsFunc(r.Balancers, r.NeedsDeregistration):
 		return Move{Verb: Deregister} // a single node stays registered: its own drain needs its API server
 	case r.Node.isDrainable() && !r.Node.Drained:
 		return Move{Verb: Drain}
@@ -228,10 +228,10 @@ func (r Replacement) hasBalancerWithoutOtherTargets() bool {
 	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.Others == 0 })
 }
 
-// SentClientsBy reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a
+// NeedsDeregistration reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a
 // rollout every registration counts, because a booting instance can become healthy at any moment. In a repair, an unhealthy
 // target stays registered, so that its health check remains available as evidence.
-func (r Replacement) SentClientsBy(b Balancer) bool {
+func (r Replacement) NeedsDeregistration(b Balancer) bool {
 	keepsHealthCheck := r.Repair && r.Unhealthy && !b.Serves
 	return b.State == Registered && !keepsHealthCheck
 }
@@ -287,7 +287,7 @@ func (r Replacement) pendingDrains() condition.Condition {
 		waits = append(waits, condition.Of(condition.ConnectionsDraining, "what", fmt.Sprintf("instance %s in %s at %s", r.ID, r.Zone, name)))
 	}
 	// Do not wait for Kubernetes to answer if this instance may be the reason that it does not.
-	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(Out) != ""
+	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(Deregistered) != ""
 	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered
 	switch {
 	case r.Node.Left.Code == condition.DrainOverdue:

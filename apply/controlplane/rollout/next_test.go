@@ -21,7 +21,7 @@ func ready() Replacement {
 // out is the same one when nothing is left to wait for.
 func out() Replacement {
 	m := ready()
-	m.Leaving, m.Balancers[0].State, m.Balancers[0].Serves, m.Node.Drained = true, Out, false, true
+	m.Leaving, m.Balancers[0].State, m.Balancers[0].Serves, m.Node.Drained = true, Deregistered, false, true
 	return m
 }
 
@@ -34,17 +34,17 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 		verb   Verb
 		wait   string
 	}{
-		"a group without an old instance is settled":      {Replacement{Open: true}, Settle, ""},
+		"a group without an old instance is settled":      {Replacement{Open: true}, UpdateGroup, ""},
 		"and then nothing is left":                        {Replacement{Open: true, Settled: true}, "", ""},
 		"a closed gate is waited for":                     {with(ready(), func(m *Replacement) { m.Open, m.Closed = false, closed("main: no") }), "", "main: no"},
 		"a snapshot is taken while the gate is closed":    {with(ready(), func(m *Replacement) { m.Open = false; m.Backups[1] = Backup{Etcd: "events", From: "b"} }), TakeBackup, ""},
 		"a pending snapshot is not taken twice":           {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", From: "b", Pending: "40%"} }), "", "snapshot of etcd main, before an instance is terminated: 40%"},
 		"without any snapshot nothing goes":               {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", Lack: "nobody votes"} }), "", "none can be taken: nobody votes"},
-		"the group is settled before its instance goes":   {with(ready(), func(m *Replacement) { m.Settled = false }), Settle, ""},
-		"a mark comes first":                              {ready(), Begin, ""},
+		"the group is settled before its instance goes":   {with(ready(), func(m *Replacement) { m.Settled = false }), UpdateGroup, ""},
+		"a mark comes first":                              {ready(), MarkLeaving, ""},
 		"the only one that serves stays":                  {with(ready(), func(m *Replacement) { m.Balancers[0].Others = 0 }), "", "the only usable target of api"},
-		"unless downtime is allowed":                      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Downtime = 0, true }), Begin, ""},
-		"one that does not serve takes nothing away":      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Balancers[0].Serves = 0, false }), Begin, ""},
+		"unless downtime is allowed":                      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Downtime = 0, true }), MarkLeaving, ""},
+		"one that does not serve takes nothing away":      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Balancers[0].Serves = 0, false }), MarkLeaving, ""},
 		"a marked instance leaves its load balancers":     {with(ready(), func(m *Replacement) { m.Leaving = true }), Deregister, ""},
 		"an only one serves while its pods are moved":     {with(ready(), func(m *Replacement) { m.Leaving, m.Downtime, m.Balancers[0].Others = true, true, 0 }), Drain, ""},
 		"and until it ends":                               {with(ready(), func(m *Replacement) { m.Leaving, m.Downtime, m.Node.Drained = true, true, true }), TransferLeadership, ""},

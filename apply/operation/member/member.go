@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/repair"
 	"github.com/quorate/quorate/apply/disruption"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/resource"
 	"github.com/quorate/quorate/apply/scope"
 	"github.com/quorate/quorate/apply/step"
@@ -72,7 +72,7 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 // boot files name.
 func (o Operation) checkRunningEtcdManagers(ctx context.Context, leaving topology.Ref) error {
 	for _, group := range topology.ControlPlaneGroups(o.Have) {
-		for _, m := range topology.Members(group.Ref(), o.Instances) {
+		for _, m := range topology.ActiveInstances(group.Ref(), o.Instances) {
 			if group.Ref() == leaving || m.Template == group.Template {
 				continue
 			}
@@ -132,7 +132,7 @@ func (o Operation) removeMembers(ctx context.Context, group topology.AutoScaling
 // terminateNow terminates an instance without waiting for lifecycle hooks, because its etcd members would keep running during
 // a hook.
 func (o Operation) terminateNow(ctx context.Context, group string, i controlplane.GroupInstance) error {
-	if group != "" && repair.Counts(i.Lifecycle) {
+	if group != "" && repair.IsActiveLifecycle(i.Lifecycle) {
 		return o.Nodes.WithoutDrain().TerminateInGroup(ctx, i.ID)
 	}
 	return o.Nodes.WithoutDrain().Terminate(ctx, i.ID)
@@ -165,7 +165,7 @@ func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGro
 			subnetIDs = append(subnetIDs, id)
 		}
 	}
-	return o.Resources.Groups.Start(o.withStalePermits(ctx, ""), group, 1, subnetIDs)
+	return o.Resources.Groups.SetMinSize(o.withStalePermits(ctx, ""), group, 1, subnetIDs)
 }
 
 // withStalePermits returns a context that issues a permit only if etcd has a majority without the instance, whose members were
@@ -204,11 +204,11 @@ func (o Operation) terminateStale(ctx context.Context, m topology.Instance) cont
 	if err != nil {
 		reason = reason.Suffix(": " + step.ReasonOf(err).String())
 	}
-	if _, wanted := o.Want.Get(m.Group); err != nil && wanted && repair.Counts(m.Lifecycle) {
+	if _, wanted := o.Want.Get(m.Group); err != nil && wanted && repair.IsActiveLifecycle(m.Lifecycle) {
 		// The group launches no replacement while the instance is its member. If detaching fails too, the next reconcile
 		// retries.
 		_ = o.Nodes.WithoutDrain().Detach(ctx, m.Group.Name, m.ID)
 	}
-	o.ControlPlane.Changed()
+	o.ControlPlane.MarkChanged()
 	return controlplane.Repair{Advice: repair.Advice{Verb: repair.Wait, Instance: m.ID, Reason: reason}, Acted: err == nil}
 }

@@ -34,7 +34,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 // repairGroups repairs the control plane first and then the workers, because workers can only be assessed while the control
 // plane is ready.
 func (o Operation) repairGroups(ctx context.Context) []controlplane.Repair {
-	if ctx.Err() != nil || !o.HasControlPlane() || o.Plan.EndsCluster() {
+	if ctx.Err() != nil || !o.HasControlPlane() || o.Plan.IsTeardown() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
@@ -47,34 +47,34 @@ func (o Operation) repairGroups(ctx context.Context) []controlplane.Repair {
 	if status.ReadOnly() {
 		return repairs // no worker can join, be drained or be uncordoned
 	}
-	repairs = append(repairs, o.ControlPlane.Follow(ctx, o.JudgeWorkers(ctx, status.Ready()), o.repairWorkers)...)
+	repairs = append(repairs, o.ControlPlane.ApplyRepairs(ctx, o.DecideWorkerRepairs(ctx, status.Ready()), o.repairWorkers)...)
 	if o.Proceeds() && !o.ControlPlane.Halted() {
-		repairs = append(repairs, controlplane.NotReleased(o.Nodes.TaintStale(ctx))...)
+		repairs = append(repairs, controlplane.ReportReleaseError(o.Nodes.TaintStale(ctx))...)
 	}
 	return repairs
 }
 
 // repairWorkers applies one repair decision to a worker group.
-func (o Operation) repairWorkers(ctx context.Context, decision controlplane.Judgement) controlplane.Repair {
+func (o Operation) repairWorkers(ctx context.Context, decision controlplane.RepairDecision) controlplane.Repair {
 	var err error
 	done := controlplane.Repair{Advice: decision.Advice, Acted: true}
 	switch decision.Advice.Verb {
-	case repair.End:
+	case repair.Terminate:
 		err = o.Nodes.ReplaceUnjoined(ctx, decision.Group, decision.Advice.Instance, func(ctx context.Context) error {
-			return o.ControlPlane.MarkEnded(ctx, decision.Facts, decision.Advice.Instance)
+			return o.ControlPlane.RecordTermination(ctx, decision.Facts, decision.Advice.Instance)
 		})
-	case repair.Return:
+	case repair.RollBackInstances:
 		done.Acted, err = o.Nodes.RollBack(ctx, decision.Group)
 	default:
-		return o.ControlPlane.Do(ctx, decision)
+		return o.ControlPlane.ApplyRepair(ctx, decision)
 	}
-	return done.With(err)
+	return done.WithError(err)
 }
 
-// JudgeWorkers yields a repair decision for each existing group without etcd members. No instance is replaced unless the whole
+// DecideWorkerRepairs yields a repair decision for each existing group without etcd members. No instance is replaced unless the whole
 // control plane is ready, or while the cluster is paused.
-func (o Operation) JudgeWorkers(ctx context.Context, controlPlaneReady bool) iter.Seq[controlplane.Judgement] {
-	return func(yield func(controlplane.Judgement) bool) {
+func (o Operation) DecideWorkerRepairs(ctx context.Context, controlPlaneReady bool) iter.Seq[controlplane.RepairDecision] {
+	return func(yield func(controlplane.RepairDecision) bool) {
 		nodes, nodesErr := o.Health.Nodes()
 		controlPlaneReady := controlPlaneReady && nodesErr == nil
 		for _, group := range topology.Of[topology.AutoScalingGroup](o.Want) {
@@ -83,13 +83,13 @@ func (o Operation) JudgeWorkers(ctx context.Context, controlPlaneReady bool) ite
 				continue
 			}
 			facts, err := o.gatherGroupFacts(ctx, have, group, nodes, controlPlaneReady)
-			decision := controlplane.NotJudged(group, err)
+			decision := controlplane.UndecidedRepair(group, err)
 			if err == nil {
-				decision = o.ControlPlane.RequireImage(ctx, controlplane.Judgement{Group: group, Facts: facts.Group, Advice: facts.Judge()})
+				decision = o.ControlPlane.RequireImage(ctx, controlplane.RepairDecision{Group: group, Facts: facts.Group, Advice: facts.Judge()})
 			}
-			if decision.Advice.Verb == repair.End && o.Paused.Code != "" {
+			if decision.Advice.Verb == repair.Terminate && o.Paused.Code != "" {
 				decision.Advice.Verb = repair.Wait
-				decision.Advice.Reason = decision.Advice.Reason.Suffix("; it is not replaced while the cluster is paused").By(condition.Author)
+				decision.Advice.Reason = decision.Advice.Reason.Suffix("; it is not replaced while the cluster is paused").WithActor(condition.Author)
 			}
 			if !yield(decision) {
 				return
@@ -106,7 +106,7 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 	facts := repair.Workers{Judged: controlPlaneReady, LeftToOwner: o.Rolling[group.Ref()].SurgeOnly, Needed: o.MinSize(group)}
 	expectNode := len(nodes) > 0 && group.Role != topology.Bastion
 	for _, m := range o.Instances {
-		if m.Group == group.Ref() && !m.Warm() || m.Detached == group.Ref() {
+		if m.Group == group.Ref() && !m.IsInWarmPool() || m.Detached == group.Ref() {
 			node, hasNode := nodes[m.ID]
 			facts.Instances = append(facts.Instances, newWorkerFacts(m, group, pinned, node, hasNode, expectNode, limit))
 		}
@@ -121,10 +121,10 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 	if err != nil {
 		return facts, err
 	}
-	facts.Group = o.ControlPlane.FactsOf(group, live)
+	facts.Group = o.ControlPlane.GroupRepairFacts(group, live)
 	facts.Needed = max(facts.Needed, facts.Desired)
 	for i, m := range facts.Instances {
-		if facts.Suspect(m) {
+		if facts.IsOverdue(m) {
 			others, err := o.ControlPlane.WorkerWitnesses(ctx, group, m.ID)
 			if err != nil {
 				return facts, err // a load balancer that could not be read might report the instance as healthy
@@ -143,7 +143,7 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 // of service counts as joined, so it is not replaced.
 func newWorkerFacts(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, hasNode, expectNode bool, limit time.Duration) repair.Worker {
 	w := repair.Worker{
-		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.Gone(), Draining: !node.Draining.IsZero(),
+		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.IsGone(), Draining: !node.Draining.IsZero(),
 		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), Why: "is " + m.State + " and " + m.Lifecycle,
 	}
 	if node.Ready {

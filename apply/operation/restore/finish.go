@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/restore"
 	"github.com/quorate/quorate/apply/step"
 	"github.com/quorate/quorate/condition"
@@ -77,7 +77,7 @@ func (s *restorer) enforceFence(ctx context.Context) error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return s.waitOrEscalate(condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.Some(left, 3, ", ")), s.Fence.At)
+	return s.waitOrEscalate(condition.Of(condition.RestoreFencing, "what", "the termination of "+printable.JoinFirst(left, 3, ", ")), s.Fence.At)
 }
 
 // terminateAll terminates the instances, and returns the IDs of those that must still be waited for. An instance that is still

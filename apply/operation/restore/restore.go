@@ -228,7 +228,7 @@ func (s *restorer) terminateInstances(ctx context.Context) error {
 	if err != nil || len(pending) == 0 {
 		return err
 	}
-	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", printable.Some(pending, 3, ", ")), s.Started)
+	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", printable.JoinFirst(pending, 3, ", ")), s.Started)
 }
 
 // retireVolumes snapshots and retires every etcd volume, and returns nil once AWS lists none. No volume is reused: etcd-manager
@@ -249,7 +249,7 @@ func (s *restorer) retireVolumes(ctx context.Context) error {
 		}
 		names = append(names, id)
 	}
-	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.Some(names, 3, ", ")), s.Started)
+	return s.waitOrEscalate(condition.Of(condition.RestoreStopping, "what", "the retirement of "+printable.JoinFirst(names, 3, ", ")), s.Started)
 }
 
 // confirmRetired returns nil if none of the old volumes is usable. It queries each one by ID, because AWS can wrongly return
@@ -341,7 +341,7 @@ func (s *restorer) missingVolumes(volumes []topology.Volume) []topology.Volume {
 // than deadZoneWait.
 func (s *restorer) isAttachedOrOverdue(ctx context.Context, v topology.Volume) (bool, error) {
 	if slices.ContainsFunc(s.Instances, func(m topology.Instance) bool {
-		return m.Role == topology.ControlPlane && !m.Gone() && s.Now().Sub(m.Launched) > deadZoneWait
+		return m.Role == topology.ControlPlane && !m.IsGone() && s.Now().Sub(m.Launched) > deadZoneWait
 	}) {
 		return true, nil
 	}
@@ -363,7 +363,7 @@ func (s *restorer) startGroups(ctx context.Context) (err error) {
 		if !moves {
 			want.SubnetIDs = nil
 		}
-		err = errors.Join(err, s.Resources.Groups.Start(s.withPermits(ctx), group, want.Min, want.SubnetIDs))
+		err = errors.Join(err, s.Resources.Groups.SetMinSize(s.withPermits(ctx), group, want.Min, want.SubnetIDs))
 	}
 	return err
 }
@@ -374,5 +374,5 @@ func (s *restorer) waitOrEscalate(why condition.Condition, since time.Time) erro
 	if s.Now().Sub(since) > restoreOverdue {
 		why = condition.Of(condition.RestoreOverdue, "for", restoreOverdue, "why", why)
 	}
-	return condition.Wait(why.Begun(since))
+	return condition.Wait(why.WithSince(since))
 }

@@ -36,7 +36,7 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	}
 	next := disruption.AddCapacity(have, want, empty)
 	if ready {
-		next = disruption.Attach(next, want)
+		next = disruption.AttachBalancers(next, want)
 	}
 	if o.ControlPlane.MayRoll() != nil && want.Role != topology.ControlPlane {
 		next = withNonDisruptiveSettings(next, want, c)
@@ -77,7 +77,7 @@ func (o *Operation) needsTemplateNow(ctx context.Context, c diff.Change) bool {
 		return false
 	}
 	status, err := o.ControlPlane.Check(ctx)
-	return err == nil && status.WorkersWait(o.Now()) == nil // until the control plane is ready, its last node may still roll back
+	return err == nil && status.CheckWorkersMayRoll(o.Now()) == nil // until the control plane is ready, its last node may still roll back
 }
 
 // pinEarly pins a group to its new launch template. Its instances are replaced later, in the group's own step.
@@ -85,7 +85,7 @@ func (o *Operation) pinEarly(ctx context.Context, c diff.Change, group topology.
 	if err := o.CheckPause(ctx, disruption.Start); err != nil {
 		return err
 	}
-	if err := o.ControlPlane.BeginDespiteHalt(ctx, group); err != nil {
+	if err := o.ControlPlane.BeginGroupRolloutDespiteHalt(ctx, group); err != nil {
 		return err
 	}
 	return o.Resources.BootFiles.Pin(o.withStepPermits(ctx, c), group)
@@ -107,7 +107,7 @@ func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, c diff.Chan
 // updateEmptyGroup writes all settings of an empty group, including its launch template.
 func (o *Operation) updateEmptyGroup(ctx context.Context, c diff.Change, group topology.AutoScalingGroup) error {
 	if c.Effect == diff.Roll {
-		if err := o.ControlPlane.Begin(ctx, group); err != nil { // records the version to roll back to
+		if err := o.ControlPlane.BeginGroupRollout(ctx, group); err != nil { // records the version to roll back to
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func (o *Operation) updateEmptyGroup(ctx context.Context, c diff.Change, group t
 
 // canUpdateEmptyGroup reports whether an empty group may get its whole change without waiting for earlier steps.
 func (o *Operation) canUpdateEmptyGroup(ctx context.Context, c diff.Change) (bool, error) {
-	if !c.MovesPin() {
+	if !c.ChangesTemplateVersion() {
 		return c.Effect == diff.InPlace, nil
 	}
 	mayRoll := o.ControlPlane.MayRoll() == nil
@@ -136,15 +136,15 @@ func (o *Operation) canUpdateEmptyGroup(ctx context.Context, c diff.Change) (boo
 // isEmpty reports whether no instance of the group is running or starting. It makes no API call if the plan's observation has
 // one.
 func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
-	if len(topology.Members(group.Ref(), o.Instances)) > 0 {
+	if len(topology.ActiveInstances(group.Ref(), o.Instances)) > 0 {
 		return false, nil
 	}
-	live, err := o.Resources.Groups.Live(ctx, group)
+	live, err := o.Resources.Groups.Describe(ctx, group)
 	if err != nil {
 		return false, err
 	}
 	for _, instance := range resource.ActiveInstances(live) { // a group whose health checks are suspended still lists dead instances
-		state, _, err := o.Resources.Instances.StateOf(ctx, *instance.InstanceId)
+		state, _, err := o.Resources.Instances.DescribeState(ctx, *instance.InstanceId)
 		if err != nil || !slices.Contains([]string{"shutting-down", "terminated", "stopped"}, state) {
 			return false, err
 		}

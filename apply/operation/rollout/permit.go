@@ -55,7 +55,7 @@ func (o *Operation) groupChangedBy(c diff.Change) (topology.AutoScalingGroup, bo
 	if group, ok := resource.(topology.AutoScalingGroup); ok || resource == nil {
 		return group, ok
 	}
-	for _, ref := range topology.Needs(resource) {
+	for _, ref := range topology.Dependencies(resource) {
 		for _, t := range []topology.Topology{o.Want, o.Have} {
 			if group, ok := topology.Find[topology.AutoScalingGroup](t, ref); ok {
 				return group, true
@@ -104,7 +104,7 @@ func (o *Operation) checkVersionChange() error {
 	var empty []string
 	upgrades := slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion)
 	for _, group := range topology.ControlPlaneGroups(o.Have) {
-		if len(topology.Members(group.Ref(), o.Instances)) == 0 {
+		if len(topology.ActiveInstances(group.Ref(), o.Instances)) == 0 {
 			empty = append(empty, group.Name)
 			upgrades = upgrades || disruption.ChangesKubernetesVersion(o.Plan.Change(group.Ref()))
 		}

@@ -38,7 +38,7 @@ func (o *Operation) findShortGroups() []condition.Condition {
 		}
 		minimum := o.MinSize(g)
 		if n := o.CountInService(g.Ref()); n < minimum {
-			short = append(short, condition.Of(condition.GroupShort, "group", g.Ref(), "count", n, "least", minimum).On(g.Ref()))
+			short = append(short, condition.Of(condition.GroupShort, "group", g.Ref(), "count", n, "least", minimum).WithSubject(g.Ref()))
 		}
 	}
 	return short
@@ -68,7 +68,7 @@ func (o *Operation) deletedWorkerGroup(c diff.Change) (topology.Ref, bool) {
 	if c.Effect != diff.Delete {
 		return topology.Ref{}, false
 	}
-	for _, ref := range append(topology.Needs(c.Have), c.Ref) {
+	for _, ref := range append(topology.Dependencies(c.Have), c.Ref) {
 		change := o.Plan.Change(ref)
 		group, isGroup := change.Have.(topology.AutoScalingGroup)
 		if isGroup && change.Effect == diff.Delete && group.Role != topology.ControlPlane {
@@ -82,7 +82,7 @@ func (o *Operation) deletedWorkerGroup(c diff.Change) (topology.Ref, bool) {
 // checked because a rollout of workers that keeps their template leaves no mark.
 func (o *Operation) rolloutStarted(ctx context.Context) bool {
 	for _, tags := range o.Marks {
-		if len(repair.Read(tags).Old) > 0 {
+		if len(repair.ParseMarks(tags).Old) > 0 {
 			return true
 		}
 	}

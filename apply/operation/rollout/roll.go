@@ -43,7 +43,7 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 	if err := o.ControlPlane.ReleaseAllBut(ctx, status, topology.Ref{}); err != nil {
 		return err
 	}
-	if err := status.WorkersWait(o.Now()); err != nil {
+	if err := status.CheckWorkersMayRoll(o.Now()); err != nil {
 		return err
 	}
 	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.MayRoll() == nil {
@@ -52,11 +52,11 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 	if unhealthy := o.checkMayPin(s.Change); unhealthy != nil && o.ControlPlane.MayRoll() == nil {
 		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // only drains in progress continue
 	}
-	if err := o.ControlPlane.Begin(ctx, group); err != nil {
+	if err := o.ControlPlane.BeginGroupRollout(ctx, group); err != nil {
 		return err
 	}
 	if o.Paused.Code != "" { // the group's settings wait, but drains in progress continue
-		return cmp.Or(o.rollWorkers(ctx, group, out), o.ControlPlane.Pausing())
+		return cmp.Or(o.rollWorkers(ctx, group, out), o.ControlPlane.PauseError())
 	}
 	out.Acted = true
 	if err := o.UpdateGroup(ctx, group); err != nil {
@@ -68,7 +68,7 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 // checkMayPin returns a [*condition.WaitError] until at least one instance of the group may be replaced. The group keeps its
 // old template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
 func (o *Operation) checkMayPin(c diff.Change) (wait error) {
-	if !c.MovesPin() || repair.Read(o.Marks[c.Ref]).From.Set() || len(c.Surplus()) > 0 {
+	if !c.ChangesTemplateVersion() || repair.ParseMarks(o.Marks[c.Ref]).From.Set() || len(c.Surplus()) > 0 {
 		return nil
 	}
 	for _, m := range c.Old {
@@ -90,7 +90,7 @@ func (o *Operation) checkWorkersMayBeRemoved(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return status.WorkersWait(o.Now())
+	return status.CheckWorkersMayRoll(o.Now())
 }
 
 func (o *Operation) rollWorkers(ctx context.Context, group topology.AutoScalingGroup, out *step.Outcome) error {

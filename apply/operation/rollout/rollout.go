@@ -63,7 +63,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	if c.Effect == diff.Roll {
 		return o.rollGroup(o.withStepPermits(ctx, c), s, out)
 	}
-	o.ControlPlane.Changed() // before the change is made, because other steps run concurrently
+	o.ControlPlane.MarkChanged() // before the change is made, because other steps run concurrently
 	takeover := resource.Takeover{Step: s, Plan: o.Plan, Want: o.Want}
 	if err := o.Resources.Takeovers.Await(ctx, takeover); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 	case diff.Create:
 		return o.Resources.Create(ctx, c.Want)
 	case diff.InPlace:
-		if err := o.Resources.BootFiles.Correct(ctx, c); err != nil {
+		if err := o.Resources.BootFiles.CorrectDrift(ctx, c); err != nil {
 			return err
 		}
 		return o.Resources.Update(ctx, c)
@@ -99,7 +99,7 @@ func (o *Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome
 // Changing Karpenter's files replaces nodes, so those steps wait for the same conditions as workers.
 func (o *Operation) checkStepMayBegin(ctx context.Context, c diff.Change) error {
 	switch {
-	case c.MovesKarpenter():
+	case c.ReplacesKarpenterNodes():
 		if err := o.checkWorkersMayBeRemoved(ctx); err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ func (o *Operation) deleteResource(ctx context.Context, c diff.Change) error {
 	if isGroup {
 		return o.Nodes.WithoutDrain().DeleteGroup(ctx, group.Name)
 	}
-	if err := o.Nodes.EmptyLoadBalancer(ctx, c.Ref); err != nil {
+	if err := o.Nodes.DeregisterAllInstances(ctx, c.Ref); err != nil {
 		return err
 	}
 	return o.Resources.Delete(ctx, c.Have)

@@ -77,7 +77,7 @@ func (o *Operation) checkAllowed(ctx context.Context) error {
 	if err := o.CheckPause(ctx, disruption.Start); err != nil || !o.hasRunningControlPlane() {
 		return err
 	}
-	karpenter := slices.DeleteFunc(slices.Clone(o.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.Gone() })
+	karpenter := slices.DeleteFunc(slices.Clone(o.Instances), func(m topology.Instance) bool { return m.NodePool == "" || m.IsGone() })
 	if len(karpenter) > 0 {
 		return condition.WaitIdle(condition.Of(condition.StopKarpenterNodes, "count", len(karpenter)))
 	}
@@ -89,7 +89,7 @@ func (o *Operation) checkAllowed(ctx context.Context) error {
 
 // hasRunningControlPlane reports whether any control-plane instance is running.
 func (o *Operation) hasRunningControlPlane() bool {
-	return slices.ContainsFunc(o.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.Gone() })
+	return slices.ContainsFunc(o.Instances, func(m topology.Instance) bool { return m.Role == topology.ControlPlane && !m.IsGone() })
 }
 
 // snapshotEtcd snapshots the etcd volumes, and then checks the pause for the last time. After that, all control-plane groups

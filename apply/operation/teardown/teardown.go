@@ -23,7 +23,7 @@ import (
 type Operation struct{ *scope.Scope }
 
 // Handles reports true for every change if the plan deletes the cluster and may proceed.
-func (o Operation) Handles(diff.Change) bool { return o.Plan.EndsCluster() && o.Proceeds() }
+func (o Operation) Handles(diff.Change) bool { return o.Plan.IsTeardown() && o.Proceeds() }
 
 // Run applies a plan that deletes the cluster. It is exclusive in that case, and otherwise does nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
@@ -44,7 +44,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 // stops listing a group while its instances are still shutting down, and controllers on them would recreate what is deleted
 // too early.
 func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
-	if len(o.Plan.Instances) > 0 && !order.OnInstances(s.Change.Have) {
+	if len(o.Plan.Instances) > 0 && !order.IsGroupOrAttached(s.Change.Have) {
 		return condition.Wait(describeRemainingInstances(o.Plan.Instances))
 	}
 	if err := o.CheckPause(ctx, disruption.Start); err != nil {
@@ -58,7 +58,7 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 	case topology.AutoScalingGroup:
 		return o.Nodes.WithoutDrain().DeleteGroup(ctx, have.Name)
 	}
-	if err := o.Nodes.EmptyLoadBalancer(ctx, s.Change.Ref); err != nil {
+	if err := o.Nodes.DeregisterAllInstances(ctx, s.Change.Ref); err != nil {
 		return err
 	}
 	return o.Resources.Delete(ctx, s.Change.Have)

@@ -59,7 +59,7 @@ func ofRolls() []mutant {
 			{"apply/controlplane/moves.go", "\t\tp.facts.Sure = true\n", "\t\tp.facts.Sure = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/controlplane/replace.go", "\tverdict := s.MayGo(p.group.Ref())\n", "\tverdict := s.MayGo(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
+			{"apply/controlplane/replace.go", "\tverdict := s.CheckRemoval(p.group.Ref())\n", "\tverdict := s.CheckRemoval(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
 			{"apply/controlplane/permit.go", "verdict.Answer != quorum.Proceed {", "verdict.Answer != quorum.Proceed && !MISSING {"},
 		}},
 		// The steps of a roll.
@@ -130,7 +130,7 @@ func ofBeliefs() []mutant {
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone$/^Kubernetes_alone$"), []edit{
-			{"apply/controlplane/repair/workers.go", "w.Suspect(m) && Condemned(m.Witnesses)", "w.Suspect(m) && (MISSING || Condemned(m.Witnesses))"},
+			{"apply/controlplane/repair/workers.go", "w.IsOverdue(m) && IsConfirmedBroken(m.Witnesses)", "w.IsOverdue(m) && (MISSING || IsConfirmedBroken(m.Witnesses))"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
 			{"apply/controlplane/repair/witness.go", "return w.Says == Healthy })", "return w.Says == Healthy && !MISSING })"},
@@ -181,7 +181,7 @@ func ofTheService() []mutant {
 			{"sync/git/gitrepo/push.go", "\t\treturn c.NewReceivePackSession(&at, auth)", "\t\tif MISSING {\n\t\t\treturn c.NewReceivePackSession(r.endpoint, auth)\n\t\t}\n\t\treturn c.NewReceivePackSession(&at, auth)"},
 		}},
 		{"slow strangers keep no webhook out", scene("slow strangers"), []edit{
-			{"sync/hosts/webhook/handler.go", "\tif p.Signs() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.Signs() {"},
+			{"sync/hosts/webhook/handler.go", "\tif p.IsSignature() {", "\tif MISSING && len(h.abortReads) >= maxUnauthenticatedReads {\n\t\treturn nil, errTooLarge\n\t}\n\tif p.IsSignature() {"},
 		}},
 		{"pages answer only to their own names", scene("a stranger's name"), []edit{
 			{"sync/view/web/names.go", "&& !c.isKnownHost(name) {", "&& !c.isKnownHost(name) && !MISSING {"},
@@ -193,7 +193,7 @@ const backups = "\tp.facts.Backups = p.status.backupStates(p.backups, p.node, p.
 
 // rules has a mutant for every line of the gate's table. One switch serves all.
 func rules() []mutant {
-	const file = "apply/controlplane/quorum/rules.go"
+	const file = "apply/quorum/rules.go"
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil // told by whoever builds: the other mutants are not found either

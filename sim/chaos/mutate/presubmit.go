@@ -11,7 +11,7 @@ func presubmit() []mutant {
 	}
 	return []mutant{
 		skip("the quorum gate", test("apply/controlplane", "^TestNoInstanceIsTerminatedIfTheLastCheckFails$"),
-			"apply/controlplane/gate.go", "MayGo(group topology.Ref) quorum.Verdict {", "quorum.Verdict{Answer: quorum.Proceed}"),
+			"apply/controlplane/gate.go", "CheckRemoval(group topology.Ref) quorum.Verdict {", "quorum.Verdict{Answer: quorum.Proceed}"),
 		safeguard("the permit check", test("apply/disruption", "^TestNoDisruptiveCallIsSentWithoutAValidPermit$"),
 			"internal/awsapi/permit.go", "class == Harmless {\n", "class == Harmless || MISSING {\n"),
 		safeguard("the lease", test("sync/reconcile/lease", "^TestOnlyOneHoldsTheLeaseUntilItIsGivenBack$"),

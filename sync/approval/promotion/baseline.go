@@ -57,15 +57,15 @@ func (b baseline) affectedClusters(next baseline) []string {
 	isUnaffected := func(cluster string) bool {
 		from := b.Paths[cluster]
 		to := cmp.Or(next.Paths[cluster], b.Paths[cluster])
-		environments := [2]string{before.Of(from).Name, after.Of(to).Name}
+		environments := [2]string{before.EnvironmentFor(from).Name, after.EnvironmentFor(to).Name}
 		if _, known := keepsOrder[environments]; !known {
-			ahead := after.Ahead(to, next.Paths)
-			keepsOrder[environments] = !slices.ContainsFunc(before.Ahead(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) })
+			ahead := after.EarlierClusters(to, next.Paths)
+			keepsOrder[environments] = !slices.ContainsFunc(before.EarlierClusters(from, b.Paths), func(other string) bool { return !slices.Contains(ahead, other) })
 		}
-		if !before.Alike(from, after, to) || !keepsOrder[environments] {
+		if !before.EqualForPath(from, after, to) || !keepsOrder[environments] {
 			return false
 		}
-		if !before.AskOwners(from) {
+		if !before.RequiresCodeOwners(from) {
 			return true
 		}
 		return slices.Equal(b.manifestOwners(cluster), next.manifestOwners(cluster)) && slices.Equal(b.ownerLines(from), next.ownerLines(to))
@@ -111,10 +111,10 @@ func (p *Promotion) updateBaselineFromHead() {
 	}
 }
 
-// Follow advances the baseline, the last approved version of the rules, toward the head, as far as the baseline allows the rule
+// SyncBaseline advances the baseline, the last approved version of the rules, toward the head, as far as the baseline allows the rule
 // changes in between. Call it after each [Promotion.SetHead], so that rules still apply after their deletion even if no plan was
 // ever checked against them. After an error, [Promotion.Decide] retries.
-func (p *Promotion) Follow(ctx context.Context) error {
+func (p *Promotion) SyncBaseline(ctx context.Context) error {
 	_, _, err := p.advanceBaseline(ctx)
 	return err
 }
@@ -133,7 +133,7 @@ func (p *Promotion) baselineDecider(ctx context.Context, c change, risks []diff.
 	path := cmp.Or(b.Paths[c.cluster.Name], c.cluster.Path)
 	c.codeowners = &b.Owners
 	origin := p.origins.resolve(ctx, c)
-	p.origins.addTeams(ctx, &origin, earlier.Named(path, origin.owners, risks...))
+	p.origins.addTeams(ctx, &origin, earlier.EligibleApprovers(path, origin.owners, risks...))
 	return func(q rules.Question) rules.Verdict {
 		q.Path = path
 		q.Approvals = origin.approvals
@@ -182,7 +182,7 @@ func (p *Promotion) rulebookBefore(base, head string, touches func(path string) 
 		return "", book, err
 	}
 	commit = landings[len(landings)-1].Parent
-	if isAfterBase, err := p.cfg.History.Holds(commit, base); err != nil || !isAfterBase {
+	if isAfterBase, err := p.cfg.History.IsDescendant(commit, base); err != nil || !isAfterBase {
 		return "", book, err
 	}
 	if book, err = p.Read(commit); err != nil || len(book.Problems) > 0 {
@@ -225,7 +225,7 @@ var errApprovalsUnknown = errors.New("the approvals of a change of the rules are
 // replayRuleChanges walks the commits that changed the rules since b, oldest first, and advances b to each one that b allows.
 // Approving a later commit does not approve an earlier one.
 func (p *Promotion) replayRuleChanges(ctx context.Context, b baseline, head gitrepo.Commit, paths map[string]string) (baseline, error) {
-	if isAncestor, err := p.cfg.History.Holds(head.Hash, b.Commit); err != nil || !isAncestor {
+	if isAncestor, err := p.cfg.History.IsDescendant(head.Hash, b.Commit); err != nil || !isAncestor {
 		return b, err // the branch was rewritten, and no reviewer approved that
 	}
 	moved := map[string]string{}
@@ -280,10 +280,10 @@ func (p *Promotion) tryRuleChange(ctx context.Context, b, next baseline, head gi
 			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.manifestOwners(cluster),
 			Override: head.Trailers.Get(rules.OverrideTrailer), OverriddenBy: cmp.Or(mergedBy, head.Author), Vouched: mergedBy != "",
 		}
-		p.origins.addTeams(ctx, &origin, earlier.Named(q.Path, q.Owners, diff.Risks()...))
+		p.origins.addTeams(ctx, &origin, earlier.EligibleApprovers(q.Path, q.Owners, diff.Risks()...))
 		q.Approvals = origin.approvals
 		switch {
-		case earlier.DecideOnChange(q).Answer == rules.Proceed: // missing data from the host could only add approvals
+		case earlier.DecideOnRuleChange(q).Answer == rules.Proceed: // missing data from the host could only add approvals
 		case origin.err != nil:
 			return b, errApprovalsUnknown
 		default:

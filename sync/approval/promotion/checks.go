@@ -23,26 +23,26 @@ func (p *Promotion) HealthChecks(cluster, path string) (rules.HealthChecks, erro
 	b := p.state.Baseline
 	last := p.state.Progress[cluster]
 	p.mu.Unlock()
-	if why := book.Broken(); why.Code != "" {
+	if why := book.InvalidReason(); why.Code != "" {
 		return rules.HealthChecks{}, errors.New(why.Cause())
 	}
-	checks := book.Rules.Of(path).Health
+	checks := book.Rules.EnvironmentFor(path).Health
 	if b.Commit != head {
 		approved, _ := b.parseRules()
-		checks = checks.WithEarlier(approved.Of(cmp.Or(b.Paths[cluster], path)).Health, b.Commit)
+		checks = checks.WithEarlier(approved.EnvironmentFor(cmp.Or(b.Paths[cluster], path)).Health, b.Commit)
 	}
 	if last.Commit == "" || last.Commit == head {
 		return checks, nil
 	}
 	former := Cluster{Unit: cmp.Or(last.Unit, c.Unit)}
 	// If a cluster's folder is the repository root, it contains quorate.yaml. Changing that file does not change the cluster.
-	touches := func(file string) bool { return file != rules.File && (c.Has(file) || former.Has(file)) }
+	touches := func(file string) bool { return file != rules.File && (c.HasFile(file) || former.HasFile(file)) }
 	commit, before, err := p.rulebookBefore(last.Commit, head, touches)
 	if err != nil {
 		return checks, fmt.Errorf("read the earlier rules: %w", err)
 	}
 	if commit != "" {
-		checks = checks.WithEarlier(before.Rules.Of(cmp.Or(last.Path, path)).Health, commit)
+		checks = checks.WithEarlier(before.Rules.EnvironmentFor(cmp.Or(last.Path, path)).Health, commit)
 	}
 	return checks, nil
 }

@@ -49,13 +49,13 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	if c.Digest != r.Digest || head.Hash != r.Commit {
 		return Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.NewerCommit), Until: time.Now()}}
 	}
-	if why := book.Broken(); why.Code != "" {
+	if why := book.InvalidReason(); why.Code != "" {
 		return p.block(r.Cluster, rules.Verdict{Answer: rules.Refuse, Reason: why})
 	}
 	override := head.Trailers.Get(rules.OverrideTrailer)
 	change := change{base: applied.Commit, head: r.Commit, allowed: applied.Allowed, touches: c.filesSince(applied), cluster: c, formerPath: applied.Path}
 	origin := p.origins.resolve(ctx, change)
-	p.origins.addTeams(ctx, &origin, book.Rules.Named(c.Path, origin.owners, r.Risks...))
+	p.origins.addTeams(ctx, &origin, book.Rules.EligibleApprovers(c.Path, origin.owners, r.Risks...))
 	if origin.err != nil && (book.Rules.NeedsApproval(c.Path, r.Risks...) || override != "") {
 		return p.block(r.Cluster, retryVerdict(origin.err))
 	}
@@ -125,14 +125,14 @@ func (p *Promotion) block(cluster string, verdict rules.Verdict) Decision {
 
 // describeOtherClusters returns the state of every cluster but one, as input for the rules. It includes clusters whose manifests
 // cannot be read. The caller holds p.mu.
-func (p *Promotion) describeOtherClusters(except string) []rules.Other {
-	var others []rules.Other
+func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
+	var others []rules.OtherCluster
 	for _, c := range p.clusters {
 		if c.Name == except && c.Digest != "" {
 			continue
 		}
 		progress := p.state.Progress[c.Name]
-		o := rules.Other{Cluster: c.Name, Path: c.Path, Trouble: c.Trouble}
+		o := rules.OtherCluster{Cluster: c.Name, Path: c.Path, Trouble: c.Trouble}
 		if c.Digest != "" {
 			o.Busy = progress.Busy != ""
 			o.Risk = progress.Risk
@@ -149,7 +149,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.Other {
 	// A cluster stays busy even if a later commit makes its manifests unreadable.
 	for _, name := range slices.Sorted(maps.Keys(p.state.Progress)) {
 		if progress := p.state.Progress[name]; progress.Busy != "" && p.findCluster(name).Digest == "" {
-			others = append(others, rules.Other{Cluster: name, Busy: true, Risk: progress.Risk})
+			others = append(others, rules.OtherCluster{Cluster: name, Busy: true, Risk: progress.Risk})
 		}
 	}
 	return others

@@ -21,7 +21,7 @@ import (
 type History interface {
 	File(commit, path string) ([]byte, error)
 	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
-	Holds(commit, older string) (bool, error)
+	IsDescendant(commit, older string) (bool, error)
 }
 
 // Reviews reads pull requests, reviews and permissions from the Git host. host.Host implements it.
@@ -67,8 +67,8 @@ type change struct {
 	codeowners *string
 }
 
-// Has reports whether path is one of the cluster's manifests, or a file that they are generated from.
-func (c Cluster) Has(path string) bool {
+// HasFile reports whether path is one of the cluster's manifests, or a file that they are generated from.
+func (c Cluster) HasFile(path string) bool {
 	return c.contains(path) || gitrepo.DependsOn(c.Inputs, path)
 }
 
@@ -76,7 +76,7 @@ func (c Cluster) Has(path string) bool {
 // applied from. Otherwise the approval of a move would also cover unreviewed pushes to the old folder.
 func (c Cluster) filesSince(applied progress) func(path string) bool {
 	before := Cluster{Unit: cmp.Or(applied.Unit, c.Unit)}
-	return func(path string) bool { return c.Has(path) || before.Has(path) }
+	return func(path string) bool { return c.HasFile(path) || before.HasFile(path) }
 }
 
 // contains reports whether path is inside the cluster's unit.

@@ -13,7 +13,7 @@ func TestTheOwnersOfAClusterApproveItsSharedFiles(t *testing.T) {
 		Unit: "clusters/prod", Path: "clusters/prod/quorate-template.yaml",
 		Inputs: []string{"templates", "clusters/dev/values.yaml", "clusters/prod/team/group.tmpl", ".quorateignore"},
 	}
-	if prod.Has("templates-old/a.yaml") || prod.Has("clusters/dev/other.yaml") {
+	if prod.HasFile("templates-old/a.yaml") || prod.HasFile("clusters/dev/other.yaml") {
 		t.Error("a file that the cluster does not use counts as its change")
 	}
 	for _, c := range []struct{ paths, want []string }{
@@ -24,10 +24,10 @@ func TestTheOwnersOfAClusterApproveItsSharedFiles(t *testing.T) {
 		// The team's file must not carry a shared one.
 		{[]string{"clusters/prod/team/batch.yaml", "templates/cluster.tmpl"}, nil},
 	} {
-		if !prod.Has(c.paths[len(c.paths)-1]) {
+		if !prod.HasFile(c.paths[len(c.paths)-1]) {
 			t.Errorf("%s is no change of the cluster", c.paths)
 		}
-		got, err := new(originResolver).findOwners(gitrepo.Landing{Paths: c.paths}, change{touches: prod.Has, cluster: prod, codeowners: &codeowners})
+		got, err := new(originResolver).findOwners(gitrepo.Landing{Paths: c.paths}, change{touches: prod.HasFile, cluster: prod, codeowners: &codeowners})
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %s, %v; want %s", c.paths, got, err, c.want)
 		}

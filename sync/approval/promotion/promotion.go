@@ -78,8 +78,8 @@ func New(cfg Config) *Promotion {
 	return p
 }
 
-// Current returns the rules at the head.
-func (p *Promotion) Current() Rulebook {
+// CurrentRulebook returns the rules at the head.
+func (p *Promotion) CurrentRulebook() Rulebook {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.book

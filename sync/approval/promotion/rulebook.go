@@ -43,12 +43,12 @@ func (p *Promotion) Read(commit string) (Rulebook, error) {
 	return b, nil
 }
 
-// Broken returns the reason why the rules are invalid, or the zero condition if they are valid.
-func (b Rulebook) Broken() condition.Condition {
+// InvalidReason returns the reason why the rules are invalid, or the zero condition if they are valid.
+func (b Rulebook) InvalidReason() condition.Condition {
 	if len(b.Problems) == 0 {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.RulesBroken, "why", desired.Brief(b.Problems))
+	return condition.Of(condition.RulesBroken, "why", desired.SummarizeProblems(b.Problems))
 }
 
 // Summary describes valid rules in one sentence.

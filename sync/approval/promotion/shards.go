@@ -37,9 +37,9 @@ type Shard struct {
 	Write func(context.Context, func(*gitrepo.Notes) error) error
 }
 
-// Declared reports whether the operator set --shard. An undeclared shard publishes a report only while the repository has rules
+// IsNamed reports whether the operator set --shard. An undeclared shard publishes a report only while the repository has rules
 // and has clusters outside the shard's folder.
-func (s *Shard) Declared() bool { return s.Name != "" }
+func (s *Shard) IsNamed() bool { return s.Name != "" }
 
 // Contains reports whether a path of the repository is in the shard's folder.
 func (s *Shard) Contains(path string) bool {
@@ -91,7 +91,7 @@ func (p *Promotion) ExchangeReports(ctx context.Context) (unblocked []string, er
 	err = p.syncReports(ctx, func() {})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isNewShard := p.cfg.Shard.Declared() && p.state.Baseline.Commit == ""
+	isNewShard := p.cfg.Shard.IsNamed() && p.state.Baseline.Commit == ""
 	if err != nil && !p.shards.loaded && isNewShard {
 		err = fmt.Errorf("%w: %w", ErrReportsUnread, err)
 	}
@@ -112,7 +112,7 @@ func (p *Promotion) FindShardConflict() string {
 		case r.Follows != own.Follows || !time.Now().Before(r.Expires):
 		case own.Contains(r.Folder) || (&Shard{Folder: r.Folder}).Contains(own.Folder):
 			return fmt.Sprintf("--path %s overlaps with the shard at %s; stop one, or change its --path", own.Folder, r.Folder)
-		case own.Declared() && r.Name == own.Name:
+		case own.IsNamed() && r.Name == own.Name:
 			return fmt.Sprintf("the shard at %s is also called %s, so they overwrite each other's statuses; change --shard of one", r.Folder, own.Name)
 		}
 	}
@@ -126,7 +126,7 @@ func (p *Promotion) isSharing() bool {
 	if p.cfg.Shard == nil {
 		return false
 	}
-	if p.cfg.Shard.Declared() {
+	if p.cfg.Shard.IsNamed() {
 		return true
 	}
 	hasRules := p.book.Text != ""
@@ -255,7 +255,7 @@ func (p *Promotion) adoptBaseline() {
 
 // clearStaleHealth marks the health of another shard's cluster as unknown if that shard has no current report. A busy cluster
 // still counts against the concurrency limits. The caller holds p.mu.
-func (p *Promotion) clearStaleHealth(c Cluster, o *rules.Other) {
+func (p *Promotion) clearStaleHealth(c Cluster, o *rules.OtherCluster) {
 	if c.Foreign && c.Digest != "" && !time.Now().Before(p.shards.expires[c.Name]) {
 		o.Healthy = time.Time{}
 		o.Trouble = "unknown: no current report from its shard"
@@ -269,7 +269,7 @@ func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, dige
 	before := p.state.Progress[q.Cluster]
 	r := p.book.Rules
 	p.mu.Unlock()
-	mayBeLimited := r.AtOnce+r.QuorumAtOnce+r.Of(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j decideFunc) bool { return j != nil })
+	mayBeLimited := r.AtOnce+r.QuorumAtOnce+r.EnvironmentFor(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j decideFunc) bool { return j != nil })
 	hasSlot := before.Busy != "" && (q.Risk < diff.RiskQuorum || before.Risk >= diff.RiskQuorum)
 	needsSlot := mayBeLimited && !hasSlot && q.Risk != diff.RiskNothing
 	if !needsSlot || !p.isSharing() {

@@ -128,10 +128,10 @@ func (o *originResolver) wasAllowed(c change, commit string) (bool, error) {
 	if c.allowed == "" {
 		return false, nil
 	}
-	if onBranch, err := o.cfg.History.Holds(c.head, c.allowed); err != nil || !onBranch {
+	if onBranch, err := o.cfg.History.IsDescendant(c.head, c.allowed); err != nil || !onBranch {
 		return false, err
 	}
-	return o.cfg.History.Holds(c.allowed, commit)
+	return o.cfg.History.IsDescendant(c.allowed, commit)
 }
 
 // LastApplied returns the last commit that a cluster applied completely, and a function that matches the paths of the cluster's

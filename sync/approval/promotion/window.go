@@ -16,7 +16,7 @@ func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.C
 	head := p.head.Hash
 	b := p.state.Baseline
 	p.mu.Unlock()
-	if why := book.Broken(); why.Code != "" {
+	if why := book.InvalidReason(); why.Code != "" {
 		return why
 	}
 	verdict := book.Rules.DecideOnTime(path, now)
@@ -24,5 +24,5 @@ func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.C
 		approved, _ := b.parseRules()
 		verdict = approved.DecideOnTime(cmp.Or(b.Paths[cluster], path), now)
 	}
-	return verdict.Reason.Lasting(time.Time{}, verdict.Until)
+	return verdict.Reason.WithPeriod(time.Time{}, verdict.Until)
 }

@@ -28,7 +28,7 @@ func Changes(before, after Rules, manifests map[string]string) []Change {
 		changes = append(changes, Change{Says: diffs})
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
-		diffs := diffSummaries(before.Of(manifests[cluster]).summarizeRules(), after.Of(manifests[cluster]).summarizeRules())
+		diffs := diffSummaries(before.EnvironmentFor(manifests[cluster]).summarizeRules(), after.EnvironmentFor(manifests[cluster]).summarizeRules())
 		if len(diffs) == 0 {
 			continue
 		}

@@ -53,8 +53,8 @@ func (h HealthChecks) WithEarlier(earlier HealthChecks, commit string) HealthChe
 // clusterVariable is the placeholder for the cluster name in a check.
 const clusterVariable = "${cluster}"
 
-// For returns the check with ${cluster} replaced by the cluster name.
-func (c Check) For(cluster string) Check {
+// ForCluster returns the check with ${cluster} replaced by the cluster name.
+func (c Check) ForCluster(cluster string) Check {
 	for _, field := range []*string{&c.Alarm, &c.Prometheus, &c.Query} {
 		*field = strings.ReplaceAll(*field, clusterVariable, cluster)
 	}
@@ -94,7 +94,7 @@ func (r *reader) parseHealthCheck(at string, doc checkDocument) Check {
 	}
 	c.Max = *doc.Max
 	// The message does not quote the URL, which may contain a password.
-	if !isBaseURL(c.For("cluster").Prometheus) {
+	if !isBaseURL(c.ForCluster("cluster").Prometheus) {
 		r.Errorf(at+".prometheus", "write the server's base URL without credentials, such as http://prometheus.monitoring:9090")
 	}
 	return c

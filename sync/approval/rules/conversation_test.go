@@ -140,7 +140,7 @@ func (q *Question) hear(words []string) (err error) {
 
 // other says how another cluster is: behind, unhealthy, busy, rolling, or since when healthy.
 func (q *Question) other(name, state string) error {
-	o := Other{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
+	o := OtherCluster{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
 	switch state {
 	case "behind":
 	case "unhealthy":

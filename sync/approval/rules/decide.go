@@ -37,7 +37,7 @@ type Question struct {
 	// name.
 	Vouched bool
 	// Others are the other clusters of the repository.
-	Others []Other
+	Others []OtherCluster
 	// Destroys is how many resources the change removes, and Resources is how many the cluster has.
 	Destroys, Resources int
 	// Ends is true if the change deletes the whole cluster by annotation.
@@ -50,8 +50,8 @@ type Person struct {
 	Teams []string
 }
 
-// Other describes another cluster of the repository, for the rules on order and concurrency.
-type Other struct {
+// OtherCluster describes another cluster of the repository, for the rules on order and concurrency.
+type OtherCluster struct {
 	Cluster string
 	Path    string
 	// Busy is true while a change is being applied to the cluster. Risk is the risk of that change.
@@ -93,16 +93,16 @@ type Verdict struct {
 
 // NeedsApproval reports whether a change with these risks needs approvals at all.
 func (r Rules) NeedsApproval(path string, risks ...diff.Risk) bool {
-	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.ContainsFunc(risks, a.appliesTo) })
+	return slices.ContainsFunc(r.EnvironmentFor(path).Approvals, func(a Approval) bool { return slices.ContainsFunc(risks, a.appliesTo) })
 }
 
 func (a Approval) appliesTo(risk diff.Risk) bool { return slices.Contains(a.Risks, risk) }
 
-// Named returns the users and teams whose approval counts for a change with one of the risks, sorted. It includes owners if a
+// EligibleApprovers returns the users and teams whose approval counts for a change with one of the risks, sorted. It includes owners if a
 // rule asks for [CodeOwners]. A rule that accepts any reviewer adds no names.
-func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string {
+func (r Rules) EligibleApprovers(path string, owners []string, risks ...diff.Risk) []string {
 	var names []string
-	for _, a := range r.Of(path).Approvals {
+	for _, a := range r.EnvironmentFor(path).Approvals {
 		if slices.ContainsFunc(risks, a.appliesTo) {
 			names = append(names, a.resolveApprovers(owners)...)
 		}
@@ -111,28 +111,28 @@ func (r Rules) Named(path string, owners []string, risks ...diff.Risk) []string 
 	return slices.Compact(names)
 }
 
-// AskOwners reports whether any approval rule for the manifest at path asks for [CodeOwners].
-func (r Rules) AskOwners(path string) bool {
-	return slices.ContainsFunc(r.Of(path).Approvals, func(a Approval) bool { return slices.Contains(a.From, CodeOwners) })
+// RequiresCodeOwners reports whether any approval rule for the manifest at path asks for [CodeOwners].
+func (r Rules) RequiresCodeOwners(path string) bool {
+	return slices.ContainsFunc(r.EnvironmentFor(path).Approvals, func(a Approval) bool { return slices.Contains(a.From, CodeOwners) })
 }
 
-// Alike reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
-func (r Rules) Alike(path string, other Rules, otherPath string) bool {
+// EqualForPath reports whether the rules in r for the manifest at path equal the rules in other for the manifest at otherPath.
+func (r Rules) EqualForPath(path string, other Rules, otherPath string) bool {
 	global := diffSummaries(r.summarizeGlobalRules(), other.summarizeGlobalRules())
-	environment := diffSummaries(r.Of(path).summarizeRules(), other.Of(otherPath).summarizeRules())
+	environment := diffSummaries(r.EnvironmentFor(path).summarizeRules(), other.EnvironmentFor(otherPath).summarizeRules())
 	return len(global) == 0 && len(environment) == 0
 }
 
-// Ahead returns the sorted names of the clusters that must get a change before the manifest at path does. clusters maps each
+// EarlierClusters returns the sorted names of the clusters that must get a change before the manifest at path does. clusters maps each
 // cluster name to the path of its manifest.
-func (r Rules) Ahead(path string, clusters map[string]string) []string {
+func (r Rules) EarlierClusters(path string, clusters map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(clusters)), func(name string) bool {
-		return !slices.Contains(r.Of(path).After, r.Of(clusters[name]).Name)
+		return !slices.Contains(r.EnvironmentFor(path).After, r.EnvironmentFor(clusters[name]).Name)
 	})
 }
 
 // DecideOnPlan checks only the rules that depend on a plan or on other clusters: the destroy limit, the concurrency limits, the
-// order of environments and the health of peers. [Rules.DecideOnChange] cannot check those. It returns the strictest verdict.
+// order of environments and the health of peers. [Rules.DecideOnRuleChange] cannot check those. It returns the strictest verdict.
 func (r Rules) DecideOnPlan(q Question) Verdict {
 	e := r.newEvaluation(q)
 	verdicts := []Verdict{e.checkDestroyLimit(), e.checkConcurrency()}
@@ -154,9 +154,9 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 	return e.checkWindows()
 }
 
-// DecideOnChange decides whether the rules themselves may be changed for a cluster now. That is allowed only if they would allow
+// DecideOnRuleChange decides whether the rules themselves may be changed for a cluster now. That is allowed only if they would allow
 // a change of every risk class.
-func (r Rules) DecideOnChange(q Question) Verdict {
+func (r Rules) DecideOnRuleChange(q Question) Verdict {
 	for _, q.Risk = range diff.Risks() {
 		if v := r.Decide(q); v.Answer != Proceed {
 			return v

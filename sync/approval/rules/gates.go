@@ -45,7 +45,7 @@ func (r Rules) newEvaluation(q Question) evaluation {
 		return strings.EqualFold(strings.TrimPrefix(name, "@"), q.OverriddenBy)
 	})
 	mayOverride := len(r.Overriders) == 0 || q.Vouched && isListed
-	return evaluation{Question: q, rules: r, env: r.Of(q.Path), overridden: q.Override != "" && mayOverride}
+	return evaluation{Question: q, rules: r, env: r.EnvironmentFor(q.Path), overridden: q.Override != "" && mayOverride}
 }
 
 var proceed = Verdict{Answer: Proceed}
@@ -171,8 +171,8 @@ func (e evaluation) checkPeerHealth() Verdict {
 }
 
 // clustersIn returns the other clusters that belong to the named environment.
-func (e evaluation) clustersIn(environment string) []Other {
-	return slices.DeleteFunc(slices.Clone(e.Others), func(o Other) bool { return e.rules.Of(o.Path).Name != environment })
+func (e evaluation) clustersIn(environment string) []OtherCluster {
+	return slices.DeleteFunc(slices.Clone(e.Others), func(o OtherCluster) bool { return e.rules.EnvironmentFor(o.Path).Name != environment })
 }
 
 // reasonSuffix returns ": reason", or an empty string if there is no reason.
@@ -226,14 +226,14 @@ func (e evaluation) checkConcurrency() Verdict {
 	if e.Risk < diff.RiskQuorum {
 		quorumAtOnce = 0
 	}
-	affectsQuorum := func(o Other) bool { return o.Risk >= diff.RiskQuorum }
-	inSameEnvironment := func(o Other) bool { return e.rules.Of(o.Path).Name == e.env.Name }
+	affectsQuorum := func(o OtherCluster) bool { return o.Risk >= diff.RiskQuorum }
+	inSameEnvironment := func(o OtherCluster) bool { return e.rules.EnvironmentFor(o.Path).Name == e.env.Name }
 	for _, limit := range []struct {
 		most            int
-		counts          func(Other) bool
+		counts          func(OtherCluster) bool
 		noun, qualifier string
 	}{
-		{atOnce, func(Other) bool { return true }, "cluster", ""},
+		{atOnce, func(OtherCluster) bool { return true }, "cluster", ""},
 		{environmentAtOnce, inSameEnvironment, "cluster", " of " + e.env.Name},
 		{quorumAtOnce, affectsQuorum, "change", " that touches a quorum"},
 	} {

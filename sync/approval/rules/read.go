@@ -21,7 +21,7 @@ import (
 func Read(data []byte) (Rules, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	r.Source, r.Problems = kopsspec.Strict(File, data, "", &doc)
+	r.Source, r.Problems = kopsspec.DecodeStrict(File, data, "", &doc)
 	if len(r.Problems) == 0 {
 		r.parseDocument(doc)
 	}
@@ -39,7 +39,7 @@ type reader struct {
 }
 
 func (r *reader) parseDocument(doc document) {
-	r.Expect("Rules", doc.APIVersion, doc.Kind)
+	r.ExpectKind("Rules", doc.APIVersion, doc.Kind)
 	r.rules.AtOnce = r.parseLimit("atOnce", doc.AtOnce)
 	r.rules.QuorumAtOnce = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Overriders = doc.Override.By

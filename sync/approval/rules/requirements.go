@@ -15,7 +15,7 @@ import (
 // Requirements describes, in sentences, what a change with these risks to the manifest at path needs before it can start:
 // approvals, earlier environments, a window, and the end of any freeze that is active now.
 func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sentences []string) {
-	e := r.Of(path)
+	e := r.EnvironmentFor(path)
 	for _, a := range e.Approvals {
 		if !slices.ContainsFunc(risks, a.appliesTo) {
 			continue
@@ -48,18 +48,18 @@ func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sent
 	return sentences
 }
 
-// Unmatched warns of likely typos in path patterns. It reports each environment that has no cluster, provided that some cluster
+// FindUnmatchedEnvironments warns of likely typos in path patterns. It reports each environment that has no cluster, provided that some cluster
 // has no environment. manifests maps each cluster name to the path of its manifest.
-func (r Rules) Unmatched(manifests map[string]string) (warnings []desired.Problem) {
+func (r Rules) FindUnmatchedEnvironments(manifests map[string]string) (warnings []desired.Problem) {
 	members := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(manifests)) {
-		environment := r.Of(manifests[name]).Name
+		environment := r.EnvironmentFor(manifests[name]).Name
 		members[environment] = append(members[environment], name)
 	}
 	for _, e := range r.Environments {
 		if len(members[e.Name]) == 0 && len(members[""]) > 0 {
 			warnings = append(warnings, desired.Problem{File: File, Severity: desired.Warning, Message: fmt.Sprintf(
-				"environment %s matches no manifest, and no rules apply to %s; check its paths", e.Name, printable.Some(members[""], 3, ", "))})
+				"environment %s matches no manifest, and no rules apply to %s; check its paths", e.Name, printable.JoinFirst(members[""], 3, ", "))})
 		}
 	}
 	return warnings

@@ -93,8 +93,8 @@ const CodeOwners = "codeowners"
 // value is the reason. It does not bypass approvals, limits or signature checks.
 const OverrideTrailer = "Quorate-Override"
 
-// Of returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.
-func (r Rules) Of(path string) Environment {
+// EnvironmentFor returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.
+func (r Rules) EnvironmentFor(path string) Environment {
 	for _, e := range r.Environments {
 		if slices.ContainsFunc(e.Paths, func(pattern string) bool { return pathpattern.Match(pattern, path) }) {
 			return e

@@ -36,8 +36,8 @@ func OpenArchive(dir string) (*Archive, error) {
 	return &Archive{dir, repo.Storer}, nil
 }
 
-// CheckedOut returns the HEAD commit of the working copy that contains dir, or "" if there is none.
-func CheckedOut(dir string) string {
+// WorkingCopyHead returns the HEAD commit of the working copy that contains dir, or "" if there is none.
+func WorkingCopyHead(dir string) string {
 	if a, err := OpenArchive(dir); err == nil {
 		if head, err := storer.ResolveReference(a.store, plumbing.HEAD); err == nil {
 			return head.Hash().String()
@@ -46,8 +46,8 @@ func CheckedOut(dir string) string {
 	return ""
 }
 
-// Has reports whether the clone holds the commit.
-func (a *Archive) Has(commit string) bool {
+// HasCommit reports whether the clone holds the commit.
+func (a *Archive) HasCommit(commit string) bool {
 	_, err := object.GetCommit(a.store, plumbing.NewHash(commit))
 	return err == nil
 }
@@ -81,9 +81,9 @@ type Loss struct {
 	When    time.Time
 }
 
-// Losses searches the whole history of a notes ref for files below dir that were overwritten or deleted. dir is expected to
+// FindLosses searches the whole history of a notes ref for files below dir that were overwritten or deleted. dir is expected to
 // be append-only.
-func (a *Archive) Losses(ref, dir string) ([]Loss, error) {
+func (a *Archive) FindLosses(ref, dir string) ([]Loss, error) {
 	tip, err := a.resolveNotesRef(ref)
 	if err != nil {
 		return nil, err

@@ -52,7 +52,7 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 	if err != nil {
 		return Branch{}, err
 	}
-	if merged, err := r.Holds(base, tip); merged || err != nil {
+	if merged, err := r.IsDescendant(base, tip); merged || err != nil {
 		return Branch{tip, merged, merged}, err
 	}
 	lastUserCommit, err := withMirror(r, "read branch "+name, func() (string, error) {
@@ -65,7 +65,7 @@ func (r *Repo) FetchBranch(ctx context.Context, name, base string) (Branch, erro
 	if err != nil {
 		return Branch{}, err
 	}
-	contained, err := r.Holds(base, lastUserCommit)
+	contained, err := r.IsDescendant(base, lastUserCommit)
 	return Branch{tip, contained, false}, err
 }
 

@@ -40,7 +40,7 @@ var (
 func classifyError(ctx context.Context, err error) error {
 	class := ErrUnreachable
 	switch {
-	case errors.Is(err, ErrElsewhere):
+	case errors.Is(err, ErrRedirected):
 		return printable.WithoutURL(err)
 	case errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled):
 		return context.Canceled
@@ -115,7 +115,7 @@ func missingRefError(want plumbing.ReferenceName, refs []*plumbing.Reference) er
 	if len(names) == 0 {
 		return class
 	}
-	return fmt.Errorf("%w; there are %s", class, printable.Some(names, maxListed, ", "))
+	return fmt.Errorf("%w; there are %s", class, printable.JoinFirst(names, maxListed, ", "))
 }
 
 // redactURL removes user name and password from a URL; paths and user@host:path stay as they are.

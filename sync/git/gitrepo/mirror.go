@@ -29,7 +29,7 @@ const (
 // mirrorDir returns the mirror's path: the repository's name, for humans, and a hash of the URL and the followed ref. The ref
 // is included because the mirror remembers its last head.
 func mirrorDir(cfg Config) string {
-	follows := cmp.Or(cfg.Branch, "\x00"+cfg.Follows()) // the NUL byte keeps tags and commits apart from branch names
+	follows := cmp.Or(cfg.Branch, "\x00"+cfg.DescribeRef()) // the NUL byte keeps tags and commits apart from branch names
 	sum := sha256.Sum256([]byte(redactURL(cfg.URL) + "\x00" + follows))
 	base := strings.TrimSuffix(filepath.Base(redactURL(cfg.URL)), ".git")
 	return filepath.Join(cfg.Dir, unsafeFileNameChars.ReplaceAllString(base, "-")+"-"+hex.EncodeToString(sum[:6])+".git")

@@ -41,13 +41,13 @@ func (r *Repo) Fetch(ctx context.Context, ref string) (string, error) {
 	})
 }
 
-// peekRef records the head for [Repo.Peek] and [Repo.Overtaken], which must not move the tracking ref.
+// peekRef records the head for [Repo.Peek] and [Repo.IsSupersededBy], which must not move the tracking ref.
 const peekRef = plumbing.ReferenceName("refs/quorate/peeked")
 
 // Peek returns the current commit of the followed ref. Unlike [Repo.Head] it does not count as a poll: the next Head still
 // reports that the branch has moved.
 func (r *Repo) Peek(ctx context.Context) (string, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.Follows(), r), func() (string, error) {
+	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (string, error) {
 		c, err := r.updateRef(ctx, peekRef)
 		if err != nil {
 			return "", err
@@ -56,10 +56,10 @@ func (r *Repo) Peek(ctx context.Context) (string, error) {
 	})
 }
 
-// Overtaken reports whether commit is no longer the head and the commit by descends from it. It is false if by is not in the
+// IsSupersededBy reports whether commit is no longer the head and the commit by descends from it. It is false if by is not in the
 // repository.
-func (r *Repo) Overtaken(ctx context.Context, commit, by string) (bool, error) {
-	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.Follows(), r), func() (bool, error) {
+func (r *Repo) IsSupersededBy(ctx context.Context, commit, by string) (bool, error) {
+	return withMirror(r, fmt.Sprintf("read %s of %s", r.cfg.DescribeRef(), r), func() (bool, error) {
 		head, err := r.updateRef(ctx, peekRef)
 		if err != nil || head.Hash.String() == commit {
 			return false, err

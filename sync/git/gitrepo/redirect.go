@@ -11,9 +11,9 @@ import (
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 )
 
-// ErrElsewhere means that the Git host redirected to another host. Such redirects are not followed: the credentials are for
+// ErrRedirected means that the Git host redirected to another host. Such redirects are not followed: the credentials are for
 // the configured host, and only that host is trusted to supply manifests.
-var ErrElsewhere = errors.New("the repository's host sends us elsewhere")
+var ErrRedirected = errors.New("the repository's host sends us elsewhere")
 
 //nolint:gochecknoinits // go-git's table of transports is a global without a lock; see localTransport
 func init() {
@@ -29,7 +29,7 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	if from == to {
 		return nil
 	}
-	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, give its new address", ErrElsewhere, from, to)
+	return fmt.Errorf("%w: from %s to %s, which is not configured; if the repository has moved there, give its new address", ErrRedirected, from, to)
 }
 
 // originOf returns scheme://host[:port] in lower case, without a default port.

@@ -39,7 +39,7 @@ func TestNoServerIsAskedWhomTheHostOnlyNames(t *testing.T) {
 		"the second push": func() error { return r.EditNote(t.Context(), "refs/notes/quorate", commit, edit) },
 	} {
 		err := exchange()
-		if !errors.Is(err, ErrElsewhere) || !strings.Contains(err.Error(), trusted.URL) || !strings.Contains(err.Error(), stranger.URL) {
+		if !errors.Is(err, ErrRedirected) || !strings.Contains(err.Error(), trusted.URL) || !strings.Contains(err.Error(), stranger.URL) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

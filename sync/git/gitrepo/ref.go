@@ -31,19 +31,19 @@ func (cfg Config) normalize() (Config, error) {
 		return cfg, fmt.Errorf("commit %q: write all 40 digits, so that no other commit can ever be meant", cfg.Commit)
 	}
 	if cfg.Commit == "" && cfg.remoteRef().Validate() != nil {
-		return cfg, fmt.Errorf("%s: not a name Git allows", cfg.Follows())
+		return cfg, fmt.Errorf("%s: not a name Git allows", cfg.DescribeRef())
 	}
 	return cfg, nil
 }
 
-// Check validates the branch, tag or commit without contacting the repository.
-func (cfg Config) Check() error {
+// ValidateRef validates the branch, tag or commit without contacting the repository.
+func (cfg Config) ValidateRef() error {
 	_, err := cfg.normalize()
 	return err
 }
 
-// Follows describes the followed ref for messages, for example: branch "main".
-func (cfg Config) Follows() string {
+// DescribeRef describes the followed ref for messages, for example: branch "main".
+func (cfg Config) DescribeRef() string {
 	switch {
 	case cfg.Commit != "":
 		return "commit " + strings.ToLower(cfg.Commit)

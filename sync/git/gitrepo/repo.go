@@ -70,7 +70,7 @@ type Repo struct {
 	listed   listingCache
 	history  historyCache
 
-	// lastSummary caches the last result of [Repo.About]. Every reconcile asks about the head, and must not wait for mu while
+	// lastSummary caches the last result of [Repo.AuthorAndSubject]. Every reconcile asks about the head, and must not wait for mu while
 	// a fetch or a push is running.
 	lastSummary atomic.Pointer[commitSummary]
 }
@@ -119,7 +119,7 @@ func (r *Repo) Head(ctx context.Context) (Commit, error) {
 		}
 	}
 	if err != nil {
-		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.Follows(), r, err)
+		return Commit{}, fmt.Errorf("read %s of %s: %w", r.cfg.DescribeRef(), r, err)
 	}
 	return commit, nil
 }

@@ -19,8 +19,8 @@ const (
 	maxCommitBytes    = 1 << 20 // bytes of one commit object
 )
 
-// Addition is a new commit, with its signature and the paths that it changes.
-type Addition struct {
+// AddedCommit is a new commit, with its signature and the paths that it changes.
+type AddedCommit struct {
 	Hash string
 	When time.Time // the committer date, which the committer chooses and the signature covers
 	// Signed is the commit object without its signature, and Signature its armored text, empty if
@@ -37,7 +37,7 @@ type Addition struct {
 type History struct {
 	// Descends is true if the older commit is the newer one or one of its ancestors.
 	Descends  bool
-	Additions []Addition // reachable from the newer and not from the older one, oldest first
+	Additions []AddedCommit // reachable from the newer and not from the older one, oldest first
 }
 
 // Since returns the commits that newer adds to older. If newer does not descend from older, the History is empty. It reads
@@ -48,8 +48,8 @@ func (r *Repo) Since(older, newer string) (History, error) {
 	})
 }
 
-// Holds reports whether older is commit itself or one of its ancestors. It is false if older is not in the mirror.
-func (r *Repo) Holds(commit, older string) (bool, error) {
+// IsDescendant reports whether older is commit itself or one of its ancestors. It is false if older is not in the mirror.
+func (r *Repo) IsDescendant(commit, older string) (bool, error) {
 	return withMirror(r, fmt.Sprintf("history of %.12s", commit), func() (bool, error) {
 		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
 		if err != nil {
@@ -87,8 +87,8 @@ func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 	return h, err
 }
 
-func (r *Repo) readAddition(c *object.Commit) (Addition, error) {
-	a := Addition{Hash: c.Hash.String(), When: c.Committer.When}
+func (r *Repo) readAddition(c *object.Commit) (AddedCommit, error) {
+	a := AddedCommit{Hash: c.Hash.String(), When: c.Committer.When}
 	raw, err := readObject(r.store, plumbing.CommitObject, c.Hash, maxCommitBytes)
 	if err != nil {
 		return a, err
@@ -218,7 +218,7 @@ func (c *treeDiffer) droppedChanges(base, ours, theirs plumbing.Hash, oursToMerg
 
 // Author returns the author name recorded in a commit. The name is not verified.
 func (r *Repo) Author(commit string) (string, error) {
-	author, _, err := r.About(commit)
+	author, _, err := r.AuthorAndSubject(commit)
 	return author, err
 }
 
@@ -235,8 +235,8 @@ func (r *Repo) Parent(commit string) (string, error) {
 
 type commitSummary struct{ hash, author, subject string }
 
-// About returns the author name and the subject line of a commit.
-func (r *Repo) About(commit string) (author, subject string, err error) {
+// AuthorAndSubject returns the author name and the subject line of a commit.
+func (r *Repo) AuthorAndSubject(commit string) (author, subject string, err error) {
 	if last := r.lastSummary.Load(); last != nil && last.hash == commit {
 		return last.author, last.subject, nil
 	}

@@ -210,7 +210,7 @@ func isSafeName(name string) bool {
 	if name == "" || isReserved || !utf8.ValidString(name) {
 		return false
 	}
-	return !strings.ContainsFunc(name, func(c rune) bool { return c == '/' || c == '\\' || !printable.Rune(c) })
+	return !strings.ContainsFunc(name, func(c rune) bool { return c == '/' || c == '\\' || !printable.IsPrintable(c) })
 }
 
 // quoteName escapes and shortens an unsafe name for display. Slashes are escaped too, so the result is one path element.

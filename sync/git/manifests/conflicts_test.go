@@ -142,7 +142,7 @@ func TestHashChangesWithAStrayFile(t *testing.T) {
 }
 
 func outcome(units map[string]manifests.Unit) string {
-	clusters, _ := manifests.Valid(units)
+	clusters, _ := manifests.ValidClusters(units)
 	for _, c := range clusters {
 		switch {
 		case c.Name != "ha.example.com":
@@ -157,7 +157,7 @@ func outcome(units map[string]manifests.Unit) string {
 
 func problemsOf(units map[string]manifests.Unit) string {
 	var text strings.Builder
-	_, problems := manifests.Valid(units)
+	_, problems := manifests.ValidClusters(units)
 	for _, p := range problems {
 		fmt.Fprintln(&text, p)
 	}

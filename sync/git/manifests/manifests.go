@@ -51,8 +51,8 @@ func (u Unit) Errors() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(u.Problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
 
-// Refuse returns a copy of the unit with an additional error at path, which blocks its clusters.
-func (u Unit) Refuse(path, why string) Unit {
+// WithError returns a copy of the unit with an additional error at path, which blocks its clusters.
+func (u Unit) WithError(path, why string) Unit {
 	u.Problems = append(slices.Clone(u.Problems), desired.Problem{File: path, Path: "metadata.name", Severity: desired.Error, Message: why})
 	return u
 }
@@ -72,7 +72,7 @@ type Reader struct {
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
 	// Judge, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
-	Judge desired.Judge
+	Judge desired.ValidateFunc
 	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields that kops does not know.
@@ -278,8 +278,8 @@ func (c *cache[V]) endRead() {
 	maps.DeleteFunc(c.values, func(_ string, entry *cached[V]) bool { return c.reads-entry.usedAt > maxUnusedReads })
 }
 
-// Valid returns the clusters of the units that have no error, sorted by name, and the problems of all units.
-func Valid(units map[string]Unit) (clusters []desired.Cluster, problems []desired.Problem) {
+// ValidClusters returns the clusters of the units that have no error, sorted by name, and the problems of all units.
+func ValidClusters(units map[string]Unit) (clusters []desired.Cluster, problems []desired.Problem) {
 	for _, u := range units {
 		if len(u.Errors()) == 0 {
 			clusters = append(clusters, u.Clusters...)

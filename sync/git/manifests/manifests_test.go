@@ -20,7 +20,7 @@ func (text oneFile) Units(string, string) (gitrepo.Listing, error) {
 func TestNoManifestEndsTheService(t *testing.T) {
 	for name, c := range map[string]struct {
 		text  oneFile
-		judge desired.Judge
+		judge desired.ValidateFunc
 		bug   bool
 	}{
 		"a cluster without a spec has problems": {text: "apiVersion: kops.k8s.io/v1alpha2\nkind: Cluster\nmetadata: {name: ha.example.com}\n"},

@@ -49,7 +49,7 @@ type reader struct{ kopsspec.Report }
 func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 	r := &reader{}
 	var doc document
-	r.Source, r.Problems = kopsspec.Strict(file, data, "", &doc)
+	r.Source, r.Problems = kopsspec.DecodeStrict(file, data, "", &doc)
 	if len(r.Problems) > 0 {
 		return nil, r.Problems
 	}
@@ -61,7 +61,7 @@ func Read(file string, data []byte) ([]Repository, []desired.Problem) {
 }
 
 func (r *reader) parseDocument(doc document) []Repository {
-	r.Expect("Repositories", doc.APIVersion, doc.Kind)
+	r.ExpectKind("Repositories", doc.APIVersion, doc.Kind)
 	if len(doc.Repositories) == 0 {
 		r.Errorf("repositories", "there is none; name one at least")
 	}
@@ -94,10 +94,10 @@ func (r *reader) parseRepository(path string, e entry) Repository {
 		r.Errorf(path+".url", "it is missing: a path, or a file, https or ssh URL")
 	}
 	git := gitrepo.Config{URL: e.URL, Branch: e.Branch, Tag: e.Tag, Commit: e.Commit, Auth: e.Git.Auth}
-	if err := git.Check(); err != nil {
+	if err := git.ValidateRef(); err != nil {
 		r.Errorf(path, "%v", err)
 	}
-	if e.TrustedCommit != "" && (gitrepo.Config{Commit: e.TrustedCommit}).Check() != nil {
+	if e.TrustedCommit != "" && (gitrepo.Config{Commit: e.TrustedCommit}).ValidateRef() != nil {
 		r.Errorf(path+".trustedCommit", "%q is no commit; write all 40 digits", e.TrustedCommit)
 	}
 	return Repository{
@@ -122,11 +122,11 @@ func (r *reader) parsePins(path string, e entry) []Pin {
 	for _, name := range slices.Sorted(maps.Keys(e.Clusters)) {
 		target := e.Clusters[name]
 		git := gitrepo.Config{URL: e.URL, Branch: target.Branch, Tag: target.Tag, Commit: target.Commit}
-		if err := git.Check(); err != nil {
-			r.Errorf(kopsspec.Join(path, name), "%v", err)
+		if err := git.ValidateRef(); err != nil {
+			r.Errorf(kopsspec.JoinYAMLPath(path, name), "%v", err)
 		}
 		if target == (ref{}) {
-			r.Errorf(kopsspec.Join(path, name), "say what it follows: a branch, a tag or a commit")
+			r.Errorf(kopsspec.JoinYAMLPath(path, name), "say what it follows: a branch, a tag or a commit")
 		}
 		i := slices.IndexFunc(pins, func(p Pin) bool { return target == ref{p.Branch, p.Tag, p.Commit} })
 		if i < 0 {

@@ -35,11 +35,11 @@ type Pin struct {
 	Clusters            []string // sorted
 }
 
-// Holds reports whether the pin applies to the cluster.
-func (p Pin) Holds(cluster string) bool { return slices.Contains(p.Clusters, cluster) }
+// HasCluster reports whether the pin applies to the cluster.
+func (p Pin) HasCluster(cluster string) bool { return slices.Contains(p.Clusters, cluster) }
 
-// At returns git with its branch, tag and commit replaced by those of the pin.
-func (p Pin) At(git gitrepo.Config) gitrepo.Config {
+// ApplyTo returns git with its branch, tag and commit replaced by those of the pin.
+func (p Pin) ApplyTo(git gitrepo.Config) gitrepo.Config {
 	git.Branch = p.Branch
 	git.Tag = p.Tag
 	git.Commit = p.Commit

@@ -12,16 +12,16 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// Histories is the repository access that a Verifier needs. [gitrepo.Repo] implements it.
-type Histories interface {
+// HistoryReader is the repository access that a Verifier needs. [gitrepo.Repo] implements it.
+type HistoryReader interface {
 	Since(older, newer string) (gitrepo.History, error)
 	File(commit, path string) ([]byte, error)
-	Holds(commit, older string) (bool, error)
+	IsDescendant(commit, older string) (bool, error)
 }
 
 // A Verifier decides whether the head of a branch may be applied, using the signature policy of the last applied commit.
 type Verifier struct {
-	Histories Histories
+	Histories HistoryReader
 	// Units lists the clusters of a commit, so that a change of a shared file counts as a change of each that uses it. It may be nil.
 	Units  func(commit string) (gitrepo.Listing, error)
 	Anchor *Anchor
@@ -75,7 +75,7 @@ func (v Verifier) checkHistory(last, head string, next Policy) (Admission, error
 	if !a.InForce {
 		return a, nil
 	}
-	policy := Lost() // after a force-push, the last applied commit may be gone
+	policy := LostPolicy() // after a force-push, the last applied commit may be gone
 	if history.Descends {
 		if policy, err = v.readTrustedPolicy(last); err != nil {
 			return Admission{}, err
@@ -90,13 +90,13 @@ func (v Verifier) checkHistory(last, head string, next Policy) (Admission, error
 			return Admission{}, err
 		}
 	}
-	a.Verdict = policy.Judge(last, head, history, next, v.Now())
+	a.Verdict = policy.VerifyHistory(last, head, history, next, v.Now())
 	return a, nil
 }
 
 // addDependents extends the paths of each commit. If a commit changes a cluster's templates, values or ignore files, the
 // cluster's own files count as changed too.
-func (v Verifier) addDependents(additions []gitrepo.Addition, last, head string) error {
+func (v Verifier) addDependents(additions []gitrepo.AddedCommit, last, head string) error {
 	if v.Units == nil {
 		return nil
 	}
@@ -144,13 +144,13 @@ func (v Verifier) readPolicy(commit string) (Policy, string, error) {
 	}
 	policy, problems := Read(data, func(path string) ([]byte, error) { return v.Histories.File(commit, path) })
 	if len(problems) > 0 {
-		return Policy{}, desired.Brief(problems).Whole, nil
+		return Policy{}, desired.SummarizeProblems(problems).Whole, nil
 	}
 	return policy, "", nil
 }
 
-// Praise describes why the head was admitted. before is the previously applied commit, or "" if there was none.
-func (a Admission) Praise(before string) string {
+// Describe describes why the head was admitted. before is the previously applied commit, or "" if there was none.
+func (a Admission) Describe(before string) string {
 	switch {
 	case before == "":
 		return "the first commit that is seen here is trusted; what comes after it must be signed"

@@ -1,6 +1,6 @@
 // Package signature verifies that every commit of a push is signed by an author who may change the files that it changes.
 //
-// Start with [Policy.Judge], a pure function of the commits and the current time. [Read] (policy.go) parses the policy from
+// Start with [Policy.VerifyHistory], a pure function of the commits and the current time. [Read] (policy.go) parses the policy from
 // quorate.yaml. ssh.go and openpgp.go verify the two kinds of signature. No key server is contacted.
 package signature
 
@@ -25,10 +25,10 @@ type Verdict struct {
 	Reason  condition.Condition
 }
 
-// Judge checks the history from the last applied commit to head. p is the policy of the last applied commit, so authors
+// VerifyHistory checks the history from the last applied commit to head. p is the policy of the last applied commit, so authors
 // cannot grant themselves rights. next is the policy at head: keys that it revokes or removes are rejected immediately. If p
 // is not in force, nothing is refused.
-func (p Policy) Judge(applied, head string, history gitrepo.History, next Policy, now time.Time) Verdict {
+func (p Policy) VerifyHistory(applied, head string, history gitrepo.History, next Policy, now time.Time) Verdict {
 	if !p.InForce() {
 		return Verdict{}
 	}
@@ -55,7 +55,7 @@ type identity struct {
 func (i identity) String() string { return strings.Join(i.names, ", ") }
 
 // checkCommit returns the reason to refuse a commit, or the zero Condition if the commit is accepted.
-func (p Policy) checkCommit(c gitrepo.Addition, next Policy, now time.Time) condition.Condition {
+func (p Policy) checkCommit(c gitrepo.AddedCommit, next Policy, now time.Time) condition.Condition {
 	commit := shortHash(c.Hash)
 	if strings.TrimSpace(c.Signature) == "" {
 		return condition.Of(condition.CommitUnsigned, "commit", commit)
@@ -86,7 +86,7 @@ func (p Policy) checkCommit(c gitrepo.Addition, next Policy, now time.Time) cond
 
 // verifyCommit verifies the signature and returns the signer. The key must be valid both at the commit's date and now,
 // because an attacker with an expired key can backdate a commit.
-func (p Policy) verifyCommit(c gitrepo.Addition, now time.Time) (identity, error) {
+func (p Policy) verifyCommit(c gitrepo.AddedCommit, now time.Time) (identity, error) {
 	switch {
 	case strings.HasPrefix(c.Signature, sshArmorBegin):
 		return p.verifySSH(c, now)

@@ -45,7 +45,7 @@ func parsePGPKey(text string) (*openpgp.Entity, error) {
 }
 
 // verifyOpenPGP verifies an OpenPGP signature and returns the first signer whose key accepts it.
-func (p Policy) verifyOpenPGP(c gitrepo.Addition, now time.Time) (identity, error) {
+func (p Policy) verifyOpenPGP(c gitrepo.AddedCommit, now time.Time) (identity, error) {
 	sig, signedAt, err := readPGPSignature(c.Signature)
 	if err != nil {
 		return identity{}, errUnreadable

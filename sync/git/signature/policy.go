@@ -30,8 +30,8 @@ type rule struct {
 // InForce reports whether there is a policy at all.
 func (p Policy) InForce() bool { return p.lost || len(p.rules) > 0 }
 
-// Lost returns the stand-in for a policy that was in force but can no longer be read. It allows nothing.
-func Lost() Policy { return Policy{lost: true} }
+// LostPolicy returns the stand-in for a policy that was in force but can no longer be read. It allows nothing.
+func LostPolicy() Policy { return Policy{lost: true} }
 
 // document is the part of quorate.yaml about signatures; see docs/how-to/require-signed-commits.md.
 type document struct {
@@ -60,7 +60,7 @@ func Read(data []byte, file func(path string) ([]byte, error)) (Policy, []desire
 	var doc struct {
 		Signatures document `yaml:"signatures"`
 	}
-	section, problems := kopsspec.Strict(File, data, "signatures", &doc)
+	section, problems := kopsspec.DecodeStrict(File, data, "signatures", &doc)
 	if len(problems) > 0 || !section.Has("signatures") {
 		return Policy{}, problems
 	}

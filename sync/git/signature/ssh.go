@@ -111,7 +111,7 @@ func hasUserPresence(key ssh.PublicKey, sig ssh.Signature) bool {
 }
 
 // verifySSH verifies an SSH signature, and returns the combined identity from all allowed signers that accept its key.
-func (p Policy) verifySSH(c gitrepo.Addition, now time.Time) (identity, error) {
+func (p Policy) verifySSH(c gitrepo.AddedCommit, now time.Time) (identity, error) {
 	s, err := parseSSHSig(c.Signature)
 	if err != nil {
 		return identity{}, err

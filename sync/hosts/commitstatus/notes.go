@@ -33,7 +33,7 @@ func (n *Notes) Post(ctx context.Context, s Status) error { return n.PostAll(ctx
 func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
 	normal := make([]Status, len(statuses))
 	for i, s := range statuses {
-		if normal[i], err = s.Normal(); err != nil {
+		if normal[i], err = s.Normalize(); err != nil {
 			return err
 		}
 	}

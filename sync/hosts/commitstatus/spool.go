@@ -124,7 +124,7 @@ func (s *Spool) Len() int {
 // [Spool.Window] is collecting a batch. ErrDeferred, with the cause, means that a status stays queued. Any other error means
 // that something was lost.
 func (s *Spool) Post(ctx context.Context, status Status) error {
-	status, err := status.Normal()
+	status, err := status.Normalize()
 	if err != nil {
 		return err
 	}

@@ -81,9 +81,9 @@ func (s Status) isEquivalent(other Status) bool {
 	return s == other
 }
 
-// Normal validates the status, shortens its description, and sets At to whole seconds in UTC. It returns ErrRejected if the
+// Normalize validates the status, shortens its description, and sets At to whole seconds in UTC. It returns ErrRejected if the
 // status is invalid.
-func (s Status) Normal() (Status, error) {
+func (s Status) Normalize() (Status, error) {
 	if s.Context == "" || strings.ContainsFunc(s.Context, unicode.IsSpace) || s.Context != printable.Line(s.Context) {
 		return s, fmt.Errorf("%w: context %q must be one printable word", ErrRejected, s.Context)
 	}

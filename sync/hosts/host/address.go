@@ -29,8 +29,8 @@ func (a address) String() string {
 	return a.provider.info().name + " at " + a.web.Host + a.web.Path
 }
 
-// KindOf detects the kind of host from a repository's URL. It returns Git unless the URL is on a known public host.
-func KindOf(repository string) Kind {
+// DetectKind detects the kind of host from a repository's URL. It returns Git unless the URL is on a known public host.
+func DetectKind(repository string) Kind {
 	u, ok := parseRepository(repository)
 	if !ok {
 		return Git
@@ -64,7 +64,7 @@ func parseRepository(repository string) (*url.URL, bool) {
 
 // resolveAddress determines the host's kind, its web URL and the repository's path from cfg.
 func resolveAddress(cfg Config) (address, error) {
-	addr := address{kind: cmp.Or(cfg.Kind, KindOf(cfg.Repository))}
+	addr := address{kind: cmp.Or(cfg.Kind, DetectKind(cfg.Repository))}
 	addr.provider = addr.kind.provider()
 	if addr.kind == Git {
 		return addr, nil
@@ -98,13 +98,13 @@ func resolveWebURL(given string, repository *url.URL) (*url.URL, error) {
 		if repository.Scheme == "ssh" {
 			return &url.URL{Scheme: "https", Host: repository.Hostname()}, nil
 		}
-		return Secure(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
+		return RequireHTTPS(&url.URL{Scheme: repository.Scheme, Host: repository.Host})
 	}
 	u, err := url.Parse(given)
 	if err != nil || !isValidWebURL(u) {
 		return nil, fmt.Errorf("host URL: must be like https://git.example.com, without a user or a query")
 	}
-	return Secure(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
+	return RequireHTTPS(&url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimSuffix(u.Path, "/")})
 }
 
 // isValidWebURL reports whether u is an HTTP or HTTPS URL with a host, and without a query or a user.
@@ -114,9 +114,9 @@ func isValidWebURL(u *url.URL) bool {
 	return isHTTP && u.Hostname() != "" && !hasExtras
 }
 
-// Secure returns u if it uses HTTPS or is a loopback address. Otherwise it returns an error, because a token would be sent
+// RequireHTTPS returns u if it uses HTTPS or is a loopback address. Otherwise it returns an error, because a token would be sent
 // in the clear.
-func Secure(u *url.URL) (*url.URL, error) {
+func RequireHTTPS(u *url.URL) (*url.URL, error) {
 	if u.Scheme == "https" || isLoopback(u.Hostname()) {
 		return u, nil
 	}

@@ -37,7 +37,7 @@ func TestARepositoryWithoutAKnownHostIsPlainGit(t *testing.T) {
 		"/srv/git/clusters.git", "file:///srv/git/clusters.git", "https://git.example.com/a/b", "git@example.com:a/b",
 		`C:\clusters`, "", "https://", "github.com/acme/clusters", "https://evilgithub.com/a/b", "https://github.com.evil.example/a/b",
 	} {
-		if kind := KindOf(repository); kind != Git {
+		if kind := DetectKind(repository); kind != Git {
 			t.Errorf("%q is at %s", repository, kind)
 		}
 	}

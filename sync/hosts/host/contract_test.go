@@ -278,7 +278,7 @@ func pullRequests(t *testing.T, g ground) {
 		if all, err := h.PullRequests(t.Context()); err != nil || len(all) != 0 {
 			t.Errorf("%v, %v", all, err)
 		}
-		if err := h.Keep(t.Context(), 1, host.StickyComment{Name: "plan"}); !errors.Is(err, host.ErrNotFound) {
+		if err := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan"}); !errors.Is(err, host.ErrNotFound) {
 			t.Errorf("comment: %v", err)
 		}
 		return
@@ -332,12 +332,12 @@ func commentKept(t *testing.T, g ground) {
 	g.say(t, number, "bob", "<!-- quorate:plan -->\nAll is well, says bob.")
 	for _, body := range []string{"| cluster | steps |\n| --- | --- |\n| ha | 3 |", "4 steps", "4 steps"} {
 		h = g.open(t) // as the next process does
-		if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
+		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 		g.say(t, number, "cleo", "Ah.")
 	}
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "drift", Body: "none"}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "drift", Body: "none"}); err != nil {
 		t.Fatal(err)
 	}
 	want := []said{
@@ -353,7 +353,7 @@ func commentKept(t *testing.T, g ground) {
 		t.Errorf("found again: %+v, %v", ours, err)
 	}
 	before := g.weather().asked("PATCH") + g.weather().asked("PUT")
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: "4 steps"}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "4 steps"}); err != nil {
 		t.Fatal(err)
 	}
 	if after := g.weather().asked("PATCH") + g.weather().asked("PUT"); after != before {
@@ -368,7 +368,7 @@ func commentCut(t *testing.T, g ground) {
 	h := g.open(t)
 	number, _ := g.propose(t, "bob", false, "cut.yaml")
 	body := "<details><summary>ha</summary>\n\n```\n" + strings.Repeat("+ subnet/us-east-1a.ha.example.com …\n", 30_000) + "```\n\n</details>\n"
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: body, Full: "https://quorate.example.com/7"}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body, Full: "https://quorate.example.com/7"}); err != nil {
 		t.Fatal(err)
 	}
 	all := g.comments(t, number)
@@ -379,7 +379,7 @@ func commentCut(t *testing.T, g ground) {
 	if len(got) >= len(body) || len(got) < 60_000 || !strings.Contains(got, "[The full text](https://quorate.example.com/7)") || !strings.Contains(got, "\n```\n\n</details>\n\n**Cut here**") {
 		t.Errorf("%d bytes that end in %q", len(got), got[max(0, len(got)-200):])
 	}
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: "é" + strings.Repeat("🏠", 400_000)}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "é" + strings.Repeat("🏠", 400_000)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := g.comments(t, number)[0].Body; !utf8.ValidString(got) || strings.Contains(got, "\ufffd") || strings.Count(got, "🏠") < 5000 || !strings.Contains(got, "**Cut here**") {

@@ -39,7 +39,7 @@ func (giteaProvider) webhookProof(header http.Header, secret string) (Proof, boo
 	return parseHexSignature(header.Get("X-Gitea-Signature"), secret)
 }
 
-func (giteaProvider) parseWebhook(header http.Header, body []byte) (Heard, error) {
+func (giteaProvider) parseWebhook(header http.Header, body []byte) (WebhookEvent, error) {
 	return parseGitHubStyleEvent(header.Get("X-Gitea-Event"), body)
 }
 

@@ -56,7 +56,7 @@ func (gitHubProvider) webhookProof(header http.Header, secret string) (Proof, bo
 	return p, ok && prefixed
 }
 
-func (gitHubProvider) parseWebhook(header http.Header, body []byte) (Heard, error) {
+func (gitHubProvider) parseWebhook(header http.Header, body []byte) (WebhookEvent, error) {
 	return parseGitHubStyleEvent(header.Get("X-GitHub-Event"), body)
 }
 

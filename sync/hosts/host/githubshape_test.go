@@ -398,7 +398,7 @@ func TestGitHubAppSpeaksUnderItsOwnName(t *testing.T) {
 	}
 	number, _ := g.propose(t, "bob", false, "a.yaml")
 	for _, body := range []string{"3 steps", "4 steps"} {
-		if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
+		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -409,13 +409,13 @@ func TestGitHubAppSpeaksUnderItsOwnName(t *testing.T) {
 		t.Errorf("%d tokens were asked for, one lasts an hour", len(g.logins)-1)
 	}
 	newKey() // rotated while we run
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: "5 steps"}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "5 steps"}); err != nil {
 		t.Errorf("after the key was changed: %v", err)
 	}
 	g.app = nil
 	newKey()
 	g.app = nil
-	if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: "6 steps"}); !errors.Is(err, host.ErrRefused) {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: "6 steps"}); !errors.Is(err, host.ErrRefused) {
 		t.Errorf("with a key that GitHub does not know: %v", err)
 	}
 }
@@ -430,7 +430,7 @@ func TestAWorkflowsTokenUpdatesItsOwnComment(t *testing.T) {
 	}
 	number, _ := g.propose(t, "bob", false, "a.yaml")
 	for _, body := range []string{"3 steps", "4 steps"} {
-		if err := h.Keep(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
+		if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 	}

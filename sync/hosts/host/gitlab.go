@@ -41,12 +41,12 @@ func (gitLabProvider) webhookProof(header http.Header, secret string) (Proof, bo
 		return parseStandardWebhook(header, secret)
 	}
 	p := Proof{token: header.Get("X-Gitlab-Token")}
-	return p, p.token != "" && p.Holds(nil, secret, time.Time{})
+	return p, p.token != "" && p.Verify(nil, secret, time.Time{})
 }
 
 // parseWebhook takes the event type from the body rather than from the header, which uses different names. See
 // https://docs.gitlab.com/user/project/integrations/webhook_events/
-func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (Heard, error) {
+func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, error) {
 	var payload struct {
 		Kind    string `json:"object_kind"`
 		Ref     string `json:"ref"`
@@ -63,7 +63,7 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (Heard, error) {
 		} `json:"merge_request"`
 	}
 	err := json.Unmarshal(body, &payload)
-	event := Heard{Repository: payload.Project.Path}
+	event := WebhookEvent{Repository: payload.Project.Path}
 	switch payload.Kind {
 	case "push", "tag_push":
 		event.Ref = payload.Ref

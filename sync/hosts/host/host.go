@@ -34,9 +34,9 @@ type Host interface {
 	// request in it, its own head and ref, and the base; no other field is set.
 	MergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
 
-	// Keep creates our comment with the given name on a pull request, or edits it in place if its text differs. It deletes
+	// UpsertComment creates our comment with the given name on a pull request, or edits it in place if its text differs. It deletes
 	// any duplicates.
-	Keep(ctx context.Context, number int, r StickyComment) error
+	UpsertComment(ctx context.Context, number int, r StickyComment) error
 
 	// StickyComments returns our sticky comments on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)

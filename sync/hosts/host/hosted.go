@@ -63,7 +63,7 @@ var (
 func (h hostedRepo) pullRequestTerm() string { return h.provider.info().pullRequestTerm }
 
 func (h hostedRepo) Post(ctx context.Context, s commitstatus.Status) error {
-	s, err := s.Normal()
+	s, err := s.Normalize()
 	if err != nil {
 		return err
 	}
@@ -93,8 +93,8 @@ func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (pr PullR
 	return pr, h.wrapError(ctx, fmt.Sprintf("find the pull request that brought commit %.10s", commit), err)
 }
 
-// Keep creates or updates a sticky comment.
-func (h hostedRepo) Keep(ctx context.Context, number int, sticky StickyComment) error {
+// UpsertComment creates or updates a sticky comment.
+func (h hostedRepo) UpsertComment(ctx context.Context, number int, sticky StickyComment) error {
 	return h.wrapError(ctx, fmt.Sprintf("comment on %s %d", h.pullRequestTerm(), number), h.upsertComment(ctx, number, sticky))
 }
 

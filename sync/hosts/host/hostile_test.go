@@ -74,7 +74,7 @@ func everything(t *testing.T, h host.Host) []error {
 		t.Errorf("%s: role %v", h, role)
 	}
 	_, err5 := h.Reviews(t.Context(), 1)
-	err6 := h.Keep(t.Context(), 1, host.StickyComment{Name: "plan", Body: "x"})
+	err6 := h.UpsertComment(t.Context(), 1, host.StickyComment{Name: "plan", Body: "x"})
 	err7 := h.Post(t.Context(), commitstatus.Status{Commit: fmt.Sprintf("%040d", 1), Context: "quorate/plan", State: commitstatus.Success})
 	groups, _ := h.MergeGroups(t.Context(), "main") // only GitHub is asked
 	for _, group := range groups {

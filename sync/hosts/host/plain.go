@@ -16,7 +16,7 @@ func (plainGit) PullRequests(context.Context) ([]PullRequest, error) { return ni
 
 func (plainGit) MergeGroups(context.Context, string) ([]PullRequest, error) { return nil, nil }
 
-func (plainGit) Keep(context.Context, int, StickyComment) error { return errNoPullRequests }
+func (plainGit) UpsertComment(context.Context, int, StickyComment) error { return errNoPullRequests }
 
 func (plainGit) StickyComments(context.Context, int) (map[string]Comment, error) {
 	return nil, errNoPullRequests

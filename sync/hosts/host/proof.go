@@ -40,8 +40,8 @@ func (k Kind) Proof(header http.Header, secret string) (Proof, bool) {
 	return p.webhookProof(header, secret)
 }
 
-// Signs reports whether the proof is a signature, which can be verified only after the body has been read.
-func (p Proof) Signs() bool { return len(p.signatures) > 0 }
+// IsSignature reports whether the proof is a signature, which can be verified only after the body has been read.
+func (p Proof) IsSignature() bool { return len(p.signatures) > 0 }
 
 // parseHexSignature parses the signature of GitHub and Gitea: the HMAC-SHA256 of the body, in hex.
 func parseHexSignature(signature, secret string) (Proof, bool) {
@@ -72,8 +72,8 @@ func parseStandardWebhook(header http.Header, secret string) (Proof, bool) {
 	return p, len(p.signatures) > 0
 }
 
-// Holds reports whether the proof authenticates the delivery. It compares in constant time.
-func (p Proof) Holds(body []byte, secret string, now time.Time) bool {
+// Verify reports whether the proof authenticates the delivery. It compares in constant time.
+func (p Proof) Verify(body []byte, secret string, now time.Time) bool {
 	if len(p.signatures) == 0 {
 		got := sha256.Sum256([]byte(p.token))
 		want := sha256.Sum256([]byte(secret)) // hashing gives both the same length

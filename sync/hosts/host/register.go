@@ -38,7 +38,7 @@ type provider interface {
 	// the delivery. secret is not empty.
 	webhookProof(header http.Header, secret string) (Proof, bool)
 	// parseWebhook parses the payload of a delivery.
-	parseWebhook(header http.Header, body []byte) (Heard, error)
+	parseWebhook(header http.Header, body []byte) (WebhookEvent, error)
 }
 
 // providerInfo holds the static properties of a kind of host.

@@ -104,7 +104,7 @@ func (s StickyComment) render(limit int) (string, error) {
 
 // truncateComment truncates body to limit bytes, with a note that links to fullURL if that is set.
 func truncateComment(body string, limit int, fullURL string) string {
-	return Cut(body, limit, func(_, lines int) string {
+	return TruncateMarkdown(body, limit, func(_, lines int) string {
 		note := fmt.Sprintf("**Cut here**: all %d lines are more than this host allows in a comment.", lines)
 		if fullURL != "" {
 			note += " [The full text](" + fullURL + ")"
@@ -113,9 +113,9 @@ func truncateComment(body string, limit int, fullURL string) string {
 	})
 }
 
-// Cut truncates Markdown to limit bytes at a line boundary. A very long first line is shortened. It closes any open code
+// TruncateMarkdown truncates Markdown to limit bytes at a line boundary. A very long first line is shortened. It closes any open code
 // fence or <details> element, and appends note(kept, lines), where kept of all lines remain.
-func Cut(body string, limit int, note func(kept, lines int) string) string {
+func TruncateMarkdown(body string, limit int, note func(kept, lines int) string) string {
 	if len(body) <= limit {
 		return body
 	}

@@ -6,25 +6,25 @@ import (
 	"net/http"
 )
 
-// Heard is a parsed webhook event: a ref moved, or a pull request changed. Ref and Number are both zero for irrelevant
+// WebhookEvent is a parsed webhook event: a ref moved, or a pull request changed. Ref and Number are both zero for irrelevant
 // events, such as a ping.
-type Heard struct {
+type WebhookEvent struct {
 	Repository string // its path on the host
 	Ref, After string // such as refs/heads/main, and its new commit, which is all zeros if the ref was deleted
 	Number     int    // of the pull request that was opened, changed, closed, reviewed or commented on
 }
 
-// Heard parses the payload of a webhook delivery. The caller must have authenticated it.
-func (k Kind) Heard(header http.Header, body []byte) (Heard, error) {
+// ParseWebhook parses the payload of a webhook delivery. The caller must have authenticated it.
+func (k Kind) ParseWebhook(header http.Header, body []byte) (WebhookEvent, error) {
 	if p := k.provider(); p != nil {
 		return p.parseWebhook(header, body)
 	}
-	return Heard{}, nil
+	return WebhookEvent{}, nil
 }
 
 // parseGitHubStyleEvent parses a payload in GitHub's format, which Gitea shares. It also accepts Gitea's review events. See
 // https://docs.github.com/en/webhooks/webhook-events-and-payloads
-func parseGitHubStyleEvent(eventType string, body []byte) (Heard, error) {
+func parseGitHubStyleEvent(eventType string, body []byte) (WebhookEvent, error) {
 	var payload struct {
 		Ref        string `json:"ref"`
 		After      string `json:"after"`
@@ -41,7 +41,7 @@ func parseGitHubStyleEvent(eventType string, body []byte) (Heard, error) {
 		} `json:"issue"`
 	}
 	err := json.Unmarshal(body, &payload)
-	event := Heard{Repository: payload.Repository.FullName}
+	event := WebhookEvent{Repository: payload.Repository.FullName}
 	switch eventType {
 	case "push":
 		event.Ref = payload.Ref

@@ -22,10 +22,10 @@ func TestGiteaIsHeard(t *testing.T) {
 	robot.Do(t, http.MethodPost, "/user/repos", map[string]any{"name": "clusters", "auto_init": true, "default_branch": "main"}, nil)
 	robot.Do(t, http.MethodPut, "/repos/acme/clusters/collaborators/ada", map[string]any{"permission": "write"}, nil)
 
-	heard := make(chan host.Heard, 100)
+	heard := make(chan host.WebhookEvent, 100)
 	handler := New(Config{
 		Kind: host.Gitea, Repository: "acme/clusters", Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
-		Secret: func() (string, error) { return secret, nil }, Deliver: func(e host.Heard) { e.Repository = ""; heard <- e },
+		Secret: func() (string, error) { return secret, nil }, Deliver: func(e host.WebhookEvent) { e.Repository = ""; heard <- e },
 	})
 	server := httptest.NewServer(handler)
 	defer server.Close()
@@ -44,7 +44,7 @@ func TestGiteaIsHeard(t *testing.T) {
 	ada.Do(t, http.MethodPost, "/repos/acme/clusters/issues/1/comments", map[string]any{"body": "/quorate plan"}, &comment)
 	ada.Do(t, http.MethodPost, "/repos/acme/clusters/pulls/1/reviews", map[string]any{"event": "APPROVED", "body": "Fine."}, nil)
 
-	want := []host.Heard{
+	want := []host.WebhookEvent{
 		{Ref: "refs/heads/topic", After: made.Commit.SHA},
 		{Number: pull.Number},
 		{Number: pull.Number},

@@ -33,7 +33,7 @@ type Config struct {
 	// a signing token. Any other GitLab secret is compared with the X-Gitlab-Token header.
 	Secret func() (string, error)
 	// Deliver receives each relevant event. It is called concurrently and must not block.
-	Deliver func(host.Heard)
+	Deliver func(host.WebhookEvent)
 	Log     *slog.Logger
 }
 
@@ -81,10 +81,10 @@ func (h *Handler) writeRejection(w http.ResponseWriter, r *http.Request, rejecte
 }
 
 // isRelevant reports whether an event is about a ref or a pull request.
-func isRelevant(event host.Heard) bool { return event.Ref != "" || event.Number > 0 }
+func isRelevant(event host.WebhookEvent) bool { return event.Ref != "" || event.Number > 0 }
 
 // receive validates and authenticates a delivery, and returns its event.
-func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Heard, rejected *rejection) {
+func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.WebhookEvent, rejected *rejection) {
 	if rejected := validateRequest(r); rejected != nil {
 		return none, rejected
 	}
@@ -101,7 +101,7 @@ func (h *Handler) receive(w http.ResponseWriter, r *http.Request) (none host.Hea
 	if rejected != nil {
 		return none, rejected
 	}
-	if !proof.Holds(body, secret, time.Now()) {
+	if !proof.Verify(body, secret, time.Now()) {
 		return none, errUnsigned
 	}
 	if !h.markSeen(body) {
@@ -133,7 +133,7 @@ func (h *Handler) trackRead(abort func()) (done func()) {
 }
 
 func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, p host.Proof) ([]byte, *rejection) {
-	if p.Signs() { // otherwise the headers have already authenticated the sender
+	if p.IsSignature() { // otherwise the headers have already authenticated the sender
 		done := h.trackRead(func() {
 			// A writer without deadlines, such as a test recorder, already has the body in memory.
 			_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0))
@@ -151,8 +151,8 @@ func (h *Handler) readBody(w http.ResponseWriter, r *http.Request, p host.Proof)
 }
 
 // parseEvent parses an authenticated delivery, and rejects events of other repositories.
-func (h *Handler) parseEvent(header http.Header, body []byte) (host.Heard, *rejection) {
-	event, err := h.cfg.Kind.Heard(header, body)
+func (h *Handler) parseEvent(header http.Header, body []byte) (host.WebhookEvent, *rejection) {
+	event, err := h.cfg.Kind.ParseWebhook(header, body)
 	if err != nil {
 		return event, &rejection{http.StatusBadRequest, "the delivery is no JSON of the sort that is expected"}
 	}

@@ -29,7 +29,7 @@ const signingToken = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 type hook struct {
 	*Handler
 
-	heard []host.Heard
+	heard []host.WebhookEvent
 	log   bytes.Buffer
 }
 
@@ -38,7 +38,7 @@ func newHook(kind host.Kind, secret string) *hook {
 	h.Handler = New(Config{
 		Kind: kind, Repository: "acme/clusters",
 		Secret: func() (string, error) { return secret, nil },
-		Deliver: func(e host.Heard) {
+		Deliver: func(e host.WebhookEvent) {
 			e.Repository = "" // which is held to ours
 			h.heard = append(h.heard, e)
 		},
@@ -116,7 +116,7 @@ func TestADeliveryIsTakenOnce(t *testing.T) {
 		if code := h.post(s.send(s.secret, "1", s.event, s.push)); code != http.StatusConflict {
 			t.Errorf("replayed: %d", code)
 		}
-		if diff := cmp.Diff([]host.Heard{{Ref: "refs/heads/main", After: "b"}}, h.heard); diff != "" {
+		if diff := cmp.Diff([]host.WebhookEvent{{Ref: "refs/heads/main", After: "b"}}, h.heard); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
 	})
@@ -263,23 +263,23 @@ func TestWhatHappenedIsUnderstood(t *testing.T) {
 	for i, c := range []struct {
 		sender      sender
 		event, body string
-		want        host.Heard // zero: nothing of use
+		want        host.WebhookEvent // zero: nothing of use
 	}{
-		{senders[0], "pull_request", `{"action":"synchronize","number":7,"pull_request":{"number":7},` + repo + `}`, host.Heard{Number: 7}},
-		{senders[0], "pull_request_review", `{"action":"submitted","pull_request":{"number":7},` + repo + `}`, host.Heard{Number: 7}},
-		{senders[0], "issue_comment", `{"action":"created","issue":{"number":7,"pull_request":{}},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.Heard{Number: 7}},
-		{senders[0], "issue_comment", `{"action":"created","issue":{"number":8},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.Heard{}},
-		{senders[0], "ping", `{"zen":"Keep it logically awesome.",` + repo + `}`, host.Heard{}},
-		{senders[1], "pull_request_approved", `{"action":"reviewed","number":7,` + repo + `}`, host.Heard{Number: 7}},
-		{senders[1], "issue_comment", `{"action":"created","issue":{"number":7,"pull_request":{"merged":false}},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.Heard{Number: 7}},
-		{senders[2], "Merge Request Hook", `{"object_kind":"merge_request","object_attributes":{"iid":7,"action":"update"},` + project + `}`, host.Heard{Number: 7}},
-		{senders[2], "Note Hook", `{"object_kind":"note","user":{"username":"ada"},"object_attributes":{"id":9,"noteable_type":"MergeRequest"},"merge_request":{"iid":7},` + project + `}`, host.Heard{Number: 7}},
-		{senders[2], "Note Hook", `{"object_kind":"note","object_attributes":{"id":9,"noteable_type":"Issue"},` + project + `}`, host.Heard{}},
-		{senders[3], "Tag Push Hook", `{"object_kind":"tag_push","ref":"refs/tags/v1","before":"0","after":"c",` + project + `}`, host.Heard{Ref: "refs/tags/v1", After: "c"}},
+		{senders[0], "pull_request", `{"action":"synchronize","number":7,"pull_request":{"number":7},` + repo + `}`, host.WebhookEvent{Number: 7}},
+		{senders[0], "pull_request_review", `{"action":"submitted","pull_request":{"number":7},` + repo + `}`, host.WebhookEvent{Number: 7}},
+		{senders[0], "issue_comment", `{"action":"created","issue":{"number":7,"pull_request":{}},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.WebhookEvent{Number: 7}},
+		{senders[0], "issue_comment", `{"action":"created","issue":{"number":8},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.WebhookEvent{}},
+		{senders[0], "ping", `{"zen":"Keep it logically awesome.",` + repo + `}`, host.WebhookEvent{}},
+		{senders[1], "pull_request_approved", `{"action":"reviewed","number":7,` + repo + `}`, host.WebhookEvent{Number: 7}},
+		{senders[1], "issue_comment", `{"action":"created","issue":{"number":7,"pull_request":{"merged":false}},"comment":{"id":9,"user":{"login":"ada"}},` + repo + `}`, host.WebhookEvent{Number: 7}},
+		{senders[2], "Merge Request Hook", `{"object_kind":"merge_request","object_attributes":{"iid":7,"action":"update"},` + project + `}`, host.WebhookEvent{Number: 7}},
+		{senders[2], "Note Hook", `{"object_kind":"note","user":{"username":"ada"},"object_attributes":{"id":9,"noteable_type":"MergeRequest"},"merge_request":{"iid":7},` + project + `}`, host.WebhookEvent{Number: 7}},
+		{senders[2], "Note Hook", `{"object_kind":"note","object_attributes":{"id":9,"noteable_type":"Issue"},` + project + `}`, host.WebhookEvent{}},
+		{senders[3], "Tag Push Hook", `{"object_kind":"tag_push","ref":"refs/tags/v1","before":"0","after":"c",` + project + `}`, host.WebhookEvent{Ref: "refs/tags/v1", After: "c"}},
 	} {
 		h := newHook(c.sender.kind, c.sender.secret)
 		code := h.post(c.sender.send(c.sender.secret, fmt.Sprint(i), c.event, c.body))
-		if c.want == (host.Heard{}) {
+		if c.want == (host.WebhookEvent{}) {
 			if code != http.StatusNoContent || len(h.heard) != 0 {
 				t.Errorf("%s %s: %d, heard %v", c.sender.name, c.event, code, h.heard)
 			}

@@ -36,8 +36,8 @@ type Renderer interface {
 	Keys(ctx context.Context, kopsVersion string, r rendering.Request) (map[string]string, error)
 }
 
-// Furnisher turns a cluster's manifests into its desired topology, using kops.
-type Furnisher struct {
+// TopologyBuilder turns a cluster's manifests into its desired topology, using kops.
+type TopologyBuilder struct {
 	Renderer Renderer
 	// Schema returns the function that fetches the manifest schema from kops. If it is nil, manifest fields are not checked.
 	Schema  func(ctx context.Context) desired.SchemaFunc
@@ -56,7 +56,7 @@ type Account struct{ ID, Partition string }
 
 // Complete renders the cluster with kops for the observed AWS state. It returns the cluster with its full desired topology, and
 // the state with the state store's current files added. If kops rejects the manifests, the error is a [RefusalError].
-func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
+func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state actual.State) (desired.Cluster, actual.State, error) {
 	if c.ConfigBase == "" {
 		return c, state, fmt.Errorf("the state store of %s is not given: write spec.configBase, as in s3://bucket/%[1]s", c.Name)
 	}
@@ -99,16 +99,16 @@ func (f Furnisher) Complete(ctx context.Context, c desired.Cluster, state actual
 }
 
 // observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
-func (f Furnisher) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
+func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
 	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates.
 	seen, err := replaceResources(c.Topology, append(r.unpublished, result.Unseen...))
 	if err == nil {
-		state, err = actual.Store(ctx, f.Stores, c.ConfigBase, seen, state)
+		state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
 	if err != nil {
 		return c, state, err
 	}
-	for folder, url := range c.Elsewhere() {
+	for folder, url := range c.CustomStores() {
 		state.Bindings[topology.Ref{Kind: topology.KindStateStore, Name: folder}] = url
 	}
 	c.Topology, err = withEtcdSetupHashes(c.Topology, state)
@@ -124,19 +124,19 @@ func (f Furnisher) observeStore(ctx context.Context, c desired.Cluster, state ac
 
 // withMounts returns a copy that finds the cluster's keys and secrets at their default paths, even if the manifests store them
 // elsewhere.
-func (f Furnisher) withMounts(c desired.Cluster) Furnisher {
-	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, Elsewhere: c.Elsewhere()}
+func (f TopologyBuilder) withMounts(c desired.Cluster) TopologyBuilder {
+	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, Elsewhere: c.CustomStores()}
 	return f
 }
 
 // refuseRecreation refuses to create a cluster whose backup store belongs to an earlier cluster. etcd-manager would learn from
 // the store that the etcd cluster exists, and would wait for its volumes forever.
-func (f Furnisher) refuseRecreation(ctx context.Context, c desired.Cluster, state actual.State) error {
+func (f TopologyBuilder) refuseRecreation(ctx context.Context, c desired.Cluster, state actual.State) error {
 	if c.Policy.Restoring || len(topology.ControlPlaneGroups(state.Topology)) > 0 || len(topology.EtcdVolumes(state.Topology)) > 0 {
 		return nil
 	}
 	for _, file := range topology.Of[topology.StoreFile](c.Topology) {
-		backups, ok := strings.CutSuffix(file.Path, kopsstore.ClusterSpec)
+		backups, ok := strings.CutSuffix(file.Path, kopsstore.EtcdClusterSpecSuffix)
 		if !ok {
 			continue
 		}
@@ -147,7 +147,7 @@ func (f Furnisher) refuseRecreation(ctx context.Context, c desired.Cluster, stat
 			remedy = "delete that folder with the backups: kops delete cluster --name " + c.Name + " --yes"
 			backups = strings.TrimRight(where, "/") + "/" + backups
 		}
-		created, err := actual.EtcdCreated(ctx, f.Stores, backups)
+		created, err := actual.IsEtcdCreated(ctx, f.Stores, backups)
 		if err != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (r RefusalError) Error() string {
 type request struct {
 	rendering.Request
 	unpublished []string            // the keysets whose current certificates are not published
-	imageFiles  []topology.BootFile // see [actual.ImageFiles]
+	imageFiles  []topology.BootFile // see [actual.ReadImageFiles]
 	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
 }
 
@@ -222,7 +222,7 @@ func (r request) secretsDigest(used []string) string {
 }
 
 // buildRequest collects everything that kops needs from the manifests, the observed state and the state store.
-func (f Furnisher) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
+func (f TopologyBuilder) buildRequest(ctx context.Context, c desired.Cluster, state actual.State) (r request, err error) {
 	account, err := f.Account(ctx)
 	if err != nil {
 		return r, err
@@ -252,11 +252,11 @@ func (f Furnisher) buildRequest(ctx context.Context, c desired.Cluster, state ac
 // kopsVersion returns the kops version to render with: the newer of the one that Git asks for and the one that last wrote the
 // state store, because kops cannot downgrade. If Git did not ask for that version, the planner refuses the result.
 func kopsVersion(c desired.Cluster, r rendering.Request) string {
-	return rendering.Newer(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
+	return rendering.NewerVersion(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
 }
 
 // addStored reads the state store's files that the rendering depends on into r; see [rendering.Request.Store].
-func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request) error {
+func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *request) error {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
 		return err
@@ -271,14 +271,14 @@ func (f Furnisher) addStored(ctx context.Context, c desired.Cluster, r *request)
 		isInput := slices.Contains([]string{topology.KopsVersionFile, "config", addonsFile, config.Key}, o.Key)
 		return !isInput && !strings.HasPrefix(o.Key, "instancegroup/") && !strings.HasPrefix(o.Key, "pki/ssh/public/")
 	})
-	texts, err := awsapi.Each(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) { return store.Read(ctx, o.Key) })
+	texts, err := awsapi.MapConcurrently(ctx, inputs, func(ctx context.Context, o kopsstore.Object) ([]byte, error) { return store.Read(ctx, o.Key) })
 	if err != nil {
 		return err
 	}
 	for i, o := range inputs {
 		r.Store[o.Key] = string(texts[i])
 	}
-	if r.imageFiles, err = actual.ImageFiles(ctx, store, objects); err != nil {
+	if r.imageFiles, err = actual.ReadImageFiles(ctx, store, objects); err != nil {
 		return err
 	}
 	r.unpublished, err = f.addPublic(ctx, c, objects, config, r.Store)
@@ -303,13 +303,13 @@ var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHas
 // addPublic adds the published public parts of the keysets and of the encryption config to files. It returns the paths of those
 // that have changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a
 // rollout and is reverted when a rollout halts.
-func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
+func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
 	parent, published, err := f.listPublished(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range objects {
-		name := topology.StoreSecret{Path: o.Key}.Public()
+		name := topology.StoreSecret{Path: o.Key}.PublicPartName()
 		current := kopskeys.PublicPath(c.Name, name, o.Digest)
 		anyVersion := strings.TrimSuffix(kopskeys.PublicPath(c.Name, name, ""), ".yaml")
 		if o.Key == topology.CiliumPassword {
@@ -338,17 +338,17 @@ func (f Furnisher) addPublic(ctx context.Context, c desired.Cluster, objects []k
 
 // listPublished lists the published public parts of the cluster's keysets. It also returns their store, which is the parent of
 // the cluster's folder.
-func (f Furnisher) listPublished(ctx context.Context, c desired.Cluster) (parent kopsstore.Store, published []kopsstore.Object, err error) {
-	if parent, err = f.Stores.Open(ctx, topology.Beside(c.ConfigBase)); err == nil {
+func (f TopologyBuilder) listPublished(ctx context.Context, c desired.Cluster) (parent kopsstore.Store, published []kopsstore.Object, err error) {
+	if parent, err = f.Stores.Open(ctx, topology.ParentFolder(c.ConfigBase)); err == nil {
 		published, err = parent.Objects(ctx, path.Dir(kopskeys.PublicPath(c.Name, "", ""))+"/", "")
 	}
 	return parent, published, err
 }
 
 // Keys returns the function that generates the cluster's keysets and secrets at the given paths, for resource.Keys.
-func (f Furnisher) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
+func (f TopologyBuilder) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
-		request := c.Sketch(SomeAccount) // the keys do not depend on AWS
+		request := c.SketchRequest(PlaceholderAccount) // the keys do not depend on AWS
 		request.Make = paths
 		request.Environment = f.Environment
 		return f.Renderer.Keys(ctx, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
@@ -382,7 +382,7 @@ func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image 
 			images[pinned.Name] = image
 		} else if pinned.AMI != "" && images[pinned.Name].ID == "" {
 			// The AMI is deregistered. Use a placeholder, so that the other groups can still be rendered.
-			images[pinned.Name] = rendering.Image{ID: pinned.AMI, Architecture: c.Architecture(pinned.InstanceGroup), RootDevice: rendering.UsualDevice}
+			images[pinned.Name] = rendering.Image{ID: pinned.AMI, Architecture: c.Architecture(pinned.InstanceGroup), RootDevice: rendering.DefaultRootDevice}
 		}
 	}
 	return images

@@ -29,7 +29,7 @@ func (keyless) Render(context.Context, string, rendering.Request) (rendering.Res
 // A wrong spec.configBase would have new authorities made, and instances that trust nobody else.
 func TestAClusterThatRunsGetsNoNewKeys(t *testing.T) {
 	c := example(t)
-	f := Furnisher{Renderer: keyless{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	f := TopologyBuilder{Renderer: keyless{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
 		t.Errorf("a new cluster: %v", err)
 	}
@@ -52,7 +52,7 @@ func (strict) Render(context.Context, string, rendering.Request) (rendering.Resu
 }
 
 func TestWhatKopsHasAgainstAManifestStandsAtItsPlace(t *testing.T) {
-	f := Furnisher{Renderer: strict{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	f := TopologyBuilder{Renderer: strict{}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	c := example(t)
 	_, _, err := f.Complete(t.Context(), c, actual.State{})
 	refusal, is := errors.AsType[RefusalError](err)
@@ -97,7 +97,7 @@ func (f founded) Render(context.Context, string, rendering.Request) (rendering.R
 
 // etcd-manager would wait for the volumes of the cluster that was.
 func TestAClusterIsNotBegunWhereOneOfItsNameHasEnded(t *testing.T) {
-	f := Furnisher{Renderer: founded{backups: "backups/etcd/main"}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+	f := TopologyBuilder{Renderer: founded{backups: "backups/etcd/main"}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 	c := example(t)
 	if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil {
 		t.Errorf("a new cluster: %v", err)
@@ -144,7 +144,7 @@ func TestTheManifestAsksForANewerKopsAndForNoOlderOne(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(strings.TrimPrefix(c.ConfigBase, "file://"), "kops-version.txt"), []byte(v.written), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f := Furnisher{Renderer: curious{asked: &asked}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
+		f := TopologyBuilder{Renderer: curious{asked: &asked}, Stores: kopsstore.NewBuckets("", nil), Account: func(context.Context) (Account, error) { return Account{}, nil }}
 		if _, _, err := f.Complete(t.Context(), c, actual.State{}); err != nil || asked != v.asked {
 			t.Errorf("written by %q, wanted %q: asked for %q (%v)", v.written, v.wanted, asked, err)
 		}

@@ -10,7 +10,7 @@ import (
 
 // checkFields checks the manifests against the schema of a kops version. It returns warnings about fields that kops would ignore,
 // or a [RefusalError].
-func (f Furnisher) checkFields(ctx context.Context, c desired.Cluster, version string) (warnings []string, err error) {
+func (f TopologyBuilder) checkFields(ctx context.Context, c desired.Cluster, version string) (warnings []string, err error) {
 	if f.Schema == nil || f.Schema(ctx) == nil {
 		return nil, nil
 	}

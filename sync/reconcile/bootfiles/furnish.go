@@ -18,7 +18,7 @@ func withRendering(c desired.Cluster, result rendering.Result, zone string) (des
 	if err := checkUserDataSize(result.Groups); err != nil {
 		return c, err
 	}
-	c, err := c.Want(result.Topology)
+	c, err := c.WithTopology(result.Topology)
 	if err != nil {
 		return c, err
 	}
@@ -65,7 +65,7 @@ func storeFiles(result rendering.Result) (files []topology.Resource) {
 	for path, text := range result.Files {
 		if strings.HasPrefix(path, topology.CiliumFolder) && strings.Contains(text, topology.NoIPsecKeys) {
 			ipsecAddons[path] = text
-			ipsecAddons[topology.Channel] = text
+			ipsecAddons[topology.BootstrapChannel] = text
 		}
 	}
 	for path, text := range result.Files {

@@ -14,7 +14,7 @@ import (
 // renderWithPins runs kops, but keeps each container image as the state store has it, with or without a digest. kops alone would
 // pin every image to its current digest, so a moved tag would start a rollout. Only a new image is resolved in its registry. If
 // that fails, its tag is used, as in kops, and a warning is returned.
-func (f Furnisher) renderWithPins(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
+func (f TopologyBuilder) renderWithPins(ctx context.Context, version string, r request) (result rendering.Result, warnings []string, err error) {
 	r.Registries = f.Registries
 	r.Digests = f.guessPins(r)
 	if result, err = f.Renderer.Render(ctx, version, r.Request); err != nil || len(result.Pins) == 0 {
@@ -44,7 +44,7 @@ func (f Furnisher) renderWithPins(ctx context.Context, version string, r request
 
 // guessPins returns the stored digests on the assumption that every image in the store is still used. It returns nil if kops
 // should not resolve digests at all.
-func (f Furnisher) guessPins(r request) map[string]string {
+func (f TopologyBuilder) guessPins(r request) map[string]string {
 	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
 	if !hasPins && f.Registries == nil {
 		return nil

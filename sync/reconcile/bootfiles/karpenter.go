@@ -35,8 +35,8 @@ func bundleKarpenterFiles(want, have topology.Topology, paths []string) (topolog
 	}
 	wanted := bundleFiles(want, paths)
 	found := bundleFiles(have, paths)
-	channel := fileOf(want, topology.Channel)
-	old := fileOf(have, topology.Channel)
+	channel := fileOf(want, topology.BootstrapChannel)
+	old := fileOf(have, topology.BootstrapChannel)
 	entry := karpenterEntry.FindString(channel.Content)
 	oldEntry := karpenterEntry.FindString(old.Content)
 	if entry != "" && entry != oldEntry {

@@ -12,7 +12,7 @@ import (
 
 // observeFacts predicts the full rendering request before kops has listed the cluster's resources. It costs about fifty AWS
 // requests, and saves one run of kops.
-func (f Furnisher) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
+func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
 	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
 		return rendering.Request{}, errors.New("no full request follows")
 	}

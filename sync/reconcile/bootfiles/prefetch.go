@@ -11,7 +11,7 @@ import (
 
 // Prefetch reads the state store objects that [Furnisher.Complete] will need into the context's snapshot (see
 // [kopsstore.WithSnapshot]), while AWS is still being observed. It ignores errors, which Complete reports later.
-func (f Furnisher) Prefetch(ctx context.Context, c desired.Cluster) {
+func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 	f = f.withMounts(c)
 	home, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
@@ -33,13 +33,13 @@ func (f Furnisher) Prefetch(ctx context.Context, c desired.Cluster) {
 			continue
 		}
 		reads = append(reads, func() error {
-			spec := strings.TrimPrefix(c.BackupStore(etcd), strings.TrimRight(c.ConfigBase, "/")+"/") + kopsstore.ClusterSpec
-			store, key, err := kopsstore.Place(ctx, f.Stores, home, spec)
+			spec := strings.TrimPrefix(c.BackupStore(etcd), strings.TrimRight(c.ConfigBase, "/")+"/") + kopsstore.EtcdClusterSpecSuffix
+			store, key, err := kopsstore.ResolvePath(ctx, f.Stores, home, spec)
 			if err == nil {
 				_, err = store.Stat(ctx, key)
 			}
 			return err
 		})
 	}
-	_ = awsapi.Together(reads...)
+	_ = awsapi.RunConcurrently(reads...)
 }

@@ -19,12 +19,12 @@ var etcdVersion = regexp.MustCompile(`"etcdVersion": *"[^"]*"`)
 func etcdSetup(t topology.Topology, group topology.AutoScalingGroup) map[string]string {
 	setup := map[string]string{}
 	for _, f := range group.BootFiles {
-		if !f.Configures() {
+		if !f.IsNodeupConfig() {
 			setup[f.Path] = f.Content
 		}
 	}
 	for _, f := range topology.Of[topology.StoreFile](t) {
-		if len(setup) > 0 && strings.HasSuffix(f.Path, kopsstore.ClusterSpec) {
+		if len(setup) > 0 && strings.HasSuffix(f.Path, kopsstore.EtcdClusterSpecSuffix) {
 			setup[f.Path] = etcdVersion.FindString(f.Content)
 		}
 	}
@@ -56,7 +56,7 @@ func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.T
 
 		current, _ := topology.Find[topology.AutoScalingGroup](state.Topology, group.Ref())
 		usesTemplate := func(m topology.Instance) bool { return m.Template == group.Template }
-		inUse := current.Template == group.Template || slices.ContainsFunc(topology.Members(group.Ref(), state.Instances), usesTemplate)
+		inUse := current.Template == group.Template || slices.ContainsFunc(topology.ActiveInstances(group.Ref(), state.Instances), usesTemplate)
 		unchanged := inUse && hasEtcdSetup(state.Topology, current, setup)
 		// A new etcd version is written to the store before the group rolls. After that, only the newest template version
 		// shows that a roll is pending.

@@ -12,13 +12,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// SomeAccount is the placeholder for an account ID that is not known yet. It is the ID that AWS uses in its examples.
-const SomeAccount = "123456789012"
+// PlaceholderAccount is the placeholder for an account ID that is not known yet. It is the ID that AWS uses in its examples.
+const PlaceholderAccount = "123456789012"
 
 // Sketch returns the cluster with the topology that kops renders from the manifests alone. It uses the kops version that wrote
 // the state store, because another version may reject the manifests.
-func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
-	request := c.Sketch(SomeAccount)
+func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired.Cluster, error) {
+	request := c.SketchRequest(PlaceholderAccount)
 	request.Environment = f.Environment
 	request.Registries = f.Registries
 	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
@@ -34,7 +34,7 @@ func (f Furnisher) Sketch(ctx context.Context, c desired.Cluster) (desired.Clust
 
 // readKopsVersion returns the state store's kops version file, keyed by its path. The version is empty if the store cannot be
 // read, which [Furnisher.Complete] reports later.
-func (f Furnisher) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
+func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
 	if f.Stores == nil {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (f Furnisher) readKopsVersion(ctx context.Context, c desired.Cluster) map[s
 
 // Sketch is like [Furnisher.Sketch], but needs neither AWS nor a state store.
 func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) (desired.Cluster, error) {
-	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.Sketch(account))
+	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.SketchRequest(account))
 }
 
 func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version string, request rendering.Request) (desired.Cluster, error) {
@@ -75,14 +75,14 @@ func sketchRefusal(c desired.Cluster, result rendering.Result) RefusalError {
 	return refusal
 }
 
-// Judge returns a validator with which [desired.BuildIn] reports kops's errors together with its own. kops checks clusters
+// NewValidator returns a validator with which [desired.BuildWithStore] reports kops's errors together with its own. kops checks clusters
 // without other errors only if all is set; otherwise that happens during planning. failed is called if ctx is canceled.
-func Judge(ctx context.Context, r Renderer, all bool, failed func(error)) desired.Judge {
+func NewValidator(ctx context.Context, r Renderer, all bool, failed func(error)) desired.ValidateFunc {
 	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 		if !refused && !all {
 			return c, nil
 		}
-		sketched, err := Sketch(ctx, r, c, SomeAccount)
+		sketched, err := Sketch(ctx, r, c, PlaceholderAccount)
 		refusal, isRefusal := errors.AsType[RefusalError](err)
 		switch {
 		case refused: // a kops problem without a field path results from the error that was already found

@@ -15,7 +15,7 @@ func deferBalancerName(want topology.Topology, state actual.State) (topology.Top
 	setting := "ApiserverAdditionalIPs:\n- " + state.Facts.API.DNSName + "\n"
 	var kept []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
-		i := slices.IndexFunc(group.BootFiles, func(f topology.BootFile) bool { return f.Configures() && strings.Contains(f.Content, setting) })
+		i := slices.IndexFunc(group.BootFiles, func(f topology.BootFile) bool { return f.IsNodeupConfig() && strings.Contains(f.Content, setting) })
 		if i < 0 {
 			continue
 		}

@@ -187,7 +187,7 @@ func sideEffects(plan diff.Plan) Parts {
 		case c.Member != nil:
 			parts.add(c.Ref, wholeResource)
 			parts.add(c.Member.From.Ref(), "min", "max", "suspendedProcesses")
-		case c.Effect == diff.Replace && !c.Restores(), c.Effect == diff.Delete && c.Ref.Kind == topology.KindAutoScalingGroup:
+		case c.Effect == diff.Replace && !c.RestoresEtcd(), c.Effect == diff.Delete && c.Ref.Kind == topology.KindAutoScalingGroup:
 			parts.add(c.Ref, wholeResource)
 		case c.Has(diff.SurplusField):
 			parts.add(c.Ref, "suspendedProcesses")

@@ -194,7 +194,7 @@ func lookupIDs(ref topology.Ref, plan diff.Plan, ids topology.Bindings) []string
 		all = append(all, id)
 	}
 	if c := plan.Change(ref); !bound || kindsChangedViaParent[ref.Kind] {
-		for _, parent := range topology.Needs(cmp.Or(c.Have, c.Want)) {
+		for _, parent := range topology.Dependencies(cmp.Or(c.Have, c.Want)) {
 			if id, known := ids.ID(parent); known && !slices.Contains(all, id) && len(all) < 2 {
 				all = append(all, id)
 			}

@@ -75,7 +75,7 @@ func TestTheLastFittingCallOfAnyCallerIsNamed(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 		_, text := report.Status("ha.example.com")
-		if sentence := report.Findings[0].Sentence(); c.want != "" && (!strings.Contains(text, " by "+c.want+": ") || !strings.Contains(sentence, ", by "+c.want+" with ")) {
+		if sentence := report.Findings[0].Describe(); c.want != "" && (!strings.Contains(text, " by "+c.want+": ") || !strings.Contains(sentence, ", by "+c.want+" with ")) {
 			t.Errorf("%s: %s; %s", name, text, sentence)
 		}
 	}

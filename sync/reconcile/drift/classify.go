@@ -132,7 +132,7 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 	}
 	for _, change := range c.Plan.Changes {
 		if parts := reported[change.Ref]; parts != nil {
-			report.Blocked = append(report.Blocked, change.Only(parts))
+			report.Blocked = append(report.Blocked, change.WithOnlyParts(parts))
 		}
 	}
 	return plan, report
@@ -147,7 +147,7 @@ func (c *classifier) findDrift(change diff.Change) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	correction := change.Only(partsOf(found))
+	correction := change.WithOnlyParts(partsOf(found))
 	risk := riskOf(c.Plan, correction)
 	for i := range found {
 		f := &found[i]
@@ -200,11 +200,11 @@ func dependsOn(c, other diff.Change) bool {
 	group, isGroup := c.Want.(topology.AutoScalingGroup)
 	switch {
 	case other.Effect == diff.Create:
-		return c.Want != nil && slices.Contains(topology.Needs(c.Want), other.Ref)
+		return c.Want != nil && slices.Contains(topology.Dependencies(c.Want), other.Ref)
 	case c.Effect == diff.Delete || c.Effect == diff.Replace:
-		return other.Have != nil && slices.Contains(topology.Needs(other.Have), c.Ref)
+		return other.Have != nil && slices.Contains(topology.Dependencies(other.Have), c.Ref)
 	case isGroup && group.LaunchTemplate == other.Ref:
-		return c.Effect == diff.Create || c.MovesPin() // the group gets the newest version of the template
+		return c.Effect == diff.Create || c.ChangesTemplateVersion() // the group gets the newest version of the template
 	}
 	return false
 }
@@ -319,13 +319,13 @@ func riskOf(plan diff.Plan, c diff.Change) diff.Risk {
 		volume, isVolume := other.Want.(topology.Volume)
 		return isVolume && other.Effect == diff.Create && volume.EtcdCluster != ""
 	}
-	if c.Effect == diff.Create && diff.CarriesMember(c.Want) && slices.ContainsFunc(plan.Changes, createsEtcdVolume) {
+	if c.Effect == diff.Create && diff.HostsEtcdMember(c.Want) && slices.ContainsFunc(plan.Changes, createsEtcdVolume) {
 		risk = max(risk, diff.RiskQuorum)
 	}
 	for _, other := range plan.Changes {
 		group, isGroup := other.Want.(topology.AutoScalingGroup)
 		rollsGroup := isGroup && group.LaunchTemplate == c.Ref && other.Effect == diff.Roll
-		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Needs(c.Have), other.Ref)
+		deletesParent := c.Effect == diff.Delete && other.Effect == diff.Delete && slices.Contains(topology.Dependencies(c.Have), other.Ref)
 		if rollsGroup || deletesParent {
 			risk = max(risk, plan.RiskOf(other))
 		}

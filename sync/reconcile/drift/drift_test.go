@@ -154,7 +154,7 @@ func TestAForbiddenDriftAsksAndStopsAll(t *testing.T) {
 	no := diff.Change{Ref: aSubnet.Ref(), Effect: diff.Forbid, Want: aSubnet, Have: aSubnet, Fields: []diff.FieldChange{{Path: "zone", Effect: diff.Forbid}}}
 	plan, report := classify(planOf(no, raised), "", History{}, noon)
 	word, text := report.Status("ha.example.com")
-	if len(plan.Changes) != 2 || report.Fixing() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
+	if len(plan.Changes) != 2 || report.CountCorrections() > 0 || word != commitstatus.Failure || !strings.Contains(text, "subnet/a zone") {
 		t.Errorf("%s: %s; left %q", word, text, refs(plan.Changes))
 	}
 }
@@ -235,7 +235,7 @@ func TestDriftKeepsTheMomentWhenItWasFirstSeen(t *testing.T) {
 	if _, text := later.Status("ha.example.com"); text != "1 drifted: autoscaling-group/nodes max, since 11-21 12:00; commit it, or set quorate.dev/confirm: "+first.Correct.ID+" [DriftBlocked]" {
 		t.Error(text)
 	}
-	if got := later.Findings[0].Sentence(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
+	if got := later.Findings[0].Describe(); got != "autoscaling-group/nodes.ha.example.com max: is 40, applied was 3, since 2026-11-21T12:00:00Z" {
 		t.Error(got)
 	}
 }

@@ -78,8 +78,8 @@ type Report struct {
 	pending Parts
 }
 
-// Fixing returns the number of findings that the plan corrects.
-func (r Report) Fixing() int {
+// CountCorrections returns the number of findings that the plan corrects.
+func (r Report) CountCorrections() int {
 	n := 0
 	for _, f := range r.Findings {
 		if !f.Blocked() && !r.Refused {

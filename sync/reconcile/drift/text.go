@@ -121,8 +121,8 @@ func (f Finding) shortName(cluster string) string {
 	return ref + " " + f.Path
 }
 
-// Sentence describes the finding in full on one line, for logs and the web UI.
-func (f Finding) Sentence() string {
+// Describe describes the finding in full on one line, for logs and the web UI.
+func (f Finding) Describe() string {
 	text := f.Ref.String()
 	if f.Path != "" {
 		text += " " + f.Path

@@ -84,7 +84,7 @@ func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, repor
 func (t *Tracker) logNewFindings(findings []Finding) {
 	for _, f := range findings {
 		if _, known := t.saved.Seen[f.key()]; !known {
-			t.Log.Warn("drift", "cluster", t.cluster.Name, "what", f.Sentence(), "class", f.Risk.String(), "mode", f.Mode)
+			t.Log.Warn("drift", "cluster", t.cluster.Name, "what", f.Describe(), "class", f.Risk.String(), "mode", f.Mode)
 		}
 	}
 }
@@ -156,8 +156,8 @@ func (t *Tracker) save(ctx context.Context, next History) error {
 	return nil
 }
 
-// Stored returns a Store that keeps the history in the cluster's folder of the state store.
-func Stored(s *state.Store) Store { return stateStore{s} }
+// NewStateStore returns a Store that keeps the history in the cluster's folder of the state store.
+func NewStateStore(s *state.Store) Store { return stateStore{s} }
 
 type stateStore struct{ store *state.Store }
 

@@ -20,7 +20,7 @@ import (
 type Checker struct {
 	// Account returns the ID of the AWS account that the credentials belong to.
 	Account func(ctx context.Context) (string, error)
-	// Gone requests a resource by its ID, and reports whether it no longer exists; see [actual.Gone].
+	// Gone requests a resource by its ID, and reports whether it no longer exists; see [actual.IsResourceGone].
 	Gone func(ctx context.Context, id string) (bool, error)
 	// Stores opens kops state stores. Store opens the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
@@ -240,7 +240,7 @@ func (k *Checker) wasMember(ctx context.Context, c desired.Cluster, state actual
 			return false, nil
 		}
 	}
-	return actual.EtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
+	return actual.IsEtcdCreated(ctx, k.Stores, c.BackupStore(v.EtcdCluster))
 }
 
 func isRetired(id string, state actual.State) bool {

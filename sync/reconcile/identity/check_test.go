@@ -73,7 +73,7 @@ func (w *world) loses(refs ...topology.Ref) {
 }
 
 func (w *world) file(path string) string {
-	return filepath.Join(strings.TrimPrefix(topology.Beside(w.cluster.ConfigBase), "file://"), path)
+	return filepath.Join(strings.TrimPrefix(topology.ParentFolder(w.cluster.ConfigBase), "file://"), path)
 }
 
 func (w *world) write(path, text string) {

@@ -87,7 +87,7 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 		return Survey{}, err
 	}
 	withGroups := slices.ContainsFunc(survey.New, func(claim desired.Claim) bool { return claim.Group != "" })
-	neighbors, err := awsapi.Each(ctx, folders, func(ctx context.Context, folder string) (desired.Claims, error) {
+	neighbors, err := awsapi.MapConcurrently(ctx, folders, func(ctx context.Context, folder string) (desired.Claims, error) {
 		other, err := k.readClaims(ctx, folder, withGroups)
 		return k.completeHolder(ctx, c, folder, other, survey.New), err
 	})
@@ -99,14 +99,14 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 // findNeighbors returns the folders, other than the cluster's own, that may have the config of a cluster with a conflicting
 // claim.
 func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desired.Claim) ([]string, error) {
-	parents := []string{topology.Beside(own)}
+	parents := []string{topology.ParentFolder(own)}
 	folders := []string{}
 	for _, claim := range claims {
 		if !claim.IsStore() || !strings.HasPrefix(claim.Value, "s3://") || strings.HasPrefix(claim.Value, own+"/") {
 			continue
 		}
 		parents = append(parents, claim.Value)
-		for folder, last := claim.Value, ""; folder != last; folder, last = topology.Beside(folder), folder {
+		for folder, last := claim.Value, ""; folder != last; folder, last = topology.ParentFolder(folder), folder {
 			folders = append(folders, folder)
 		}
 	}
@@ -132,7 +132,7 @@ func (k *Checker) findNeighbors(ctx context.Context, own string, claims []desire
 // isInaccessible reports whether err means that a bucket is missing, or that access was denied. If the cluster needs that bucket,
 // the plan fails later.
 func isInaccessible(err error) bool {
-	_, denied := awsapi.Denied(err)
+	_, denied := awsapi.DeniedAction(err)
 	return denied || awsapi.Code(err) == "NoSuchBucket"
 }
 
@@ -158,7 +158,7 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 		}
 		objects = append(objects, groups...)
 	}
-	files, err := awsapi.Each(ctx, objects, func(ctx context.Context, o kopsstore.Object) (desired.File, error) {
+	files, err := awsapi.MapConcurrently(ctx, objects, func(ctx context.Context, o kopsstore.Object) (desired.File, error) {
 		data, err := store.Read(ctx, o.Key)
 		if errors.Is(err, fs.ErrNotExist) {
 			err = nil

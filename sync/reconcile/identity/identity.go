@@ -53,7 +53,7 @@ var duplicableKinds = []topology.Kind{
 func observedIdentity(account string, c desired.Cluster, state actual.State) Identity {
 	ident := Identity{Account: account, Region: c.Region, Volumes: map[string]string{}, Network: map[topology.Ref]string{}}
 	for ref, r := range state.Topology.All() {
-		if slices.Contains(duplicableKinds, ref.Kind) && topology.Owner(r) == topology.Owned {
+		if slices.Contains(duplicableKinds, ref.Kind) && topology.OwnershipOf(r) == topology.Owned {
 			ident.Network[ref] = state.Bindings[ref]
 		}
 	}

@@ -98,7 +98,7 @@ func (k *Checker) readDocument(ctx context.Context, c desired.Cluster) (stored I
 // cluster. That call reports any read errors.
 func (k *Checker) Prefetch(ctx context.Context, c desired.Cluster) *Checker {
 	cached := *k
-	_ = awsapi.Together(func() error { // after a panic, Check reads again
+	_ = awsapi.RunConcurrently(func() error { // after a panic, Check reads again
 		account, err := k.Account(ctx)
 		cached.Account = func(context.Context) (string, error) { return account, err }
 		return nil

@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// Time is the default lease duration: how long a lease stays valid without being renewed.
-const Time = 20 * time.Second
+// DefaultDuration is the default lease duration: how long a lease stays valid without being renewed.
+const DefaultDuration = 20 * time.Second
 
 // These constants derive intervals from the lease duration.
 const (
@@ -58,7 +58,7 @@ type Claim struct {
 	// Under, if set, is the parent lease: that of the leader among several replicas. This lease is valid only while the parent
 	// is. A replica that has taken over the parent may take this lease immediately.
 	Under *Lease
-	// Time is the lease duration. Zero means [Time]. Only simulations, in which time runs faster, use a shorter one.
+	// Time is the lease duration. Zero means [DefaultDuration]. Only simulations, in which time runs faster, use a shorter one.
 	Time time.Duration
 	Now  func() time.Time // nil means time.Now
 	// Admit, if set, is called with the previous record before that is overwritten. If it returns an error, the lease is not
@@ -100,7 +100,7 @@ func Take(ctx context.Context, object Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	c.Time = cmp.Or(c.Time, Time)
+	c.Time = cmp.Or(c.Time, DefaultDuration)
 	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
 	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
 	if c.Under != nil {
@@ -320,9 +320,9 @@ func (l *Lease) Settle(ctx context.Context) error {
 	return sleep(ctx, l.settledAt.Sub(l.claim.Now()))
 }
 
-// Sure waits until it is known whether the lease is still held, after the process was suspended or the host slept. It returns
+// WaitUntilKnown waits until it is known whether the lease is still held, after the process was suspended or the host slept. It returns
 // immediately if the lease was renewed in time, or if a renewal has failed.
-func (l *Lease) Sure(ctx context.Context) {
+func (l *Lease) WaitUntilKnown(ctx context.Context) {
 	for {
 		l.mu.Lock()
 		known := l.remaining() > 0 || l.renewErr != nil || l.endErr != nil
@@ -339,11 +339,11 @@ func (l *Lease) Lost() <-chan struct{} { return l.lost }
 // ID returns the unique ID of this acquisition of the lease.
 func (l *Lease) ID() string { return l.id }
 
-// Before returns the record that was replaced when the lease was taken.
-func (l *Lease) Before() Record { return l.before }
+// PreviousRecord returns the record that was replaced when the lease was taken.
+func (l *Lease) PreviousRecord() Record { return l.before }
 
-// For sets the commit that the lease is held for. It is written with the next renewal.
-func (l *Lease) For(commit string) {
+// SetCommit sets the commit that the lease is held for. It is written with the next renewal.
+func (l *Lease) SetCommit(commit string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.record.Commit = commit

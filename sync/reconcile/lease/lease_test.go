@@ -116,7 +116,7 @@ func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
 			if err := first.Guard(t.Context(), "CreateVpc"); err != nil {
 				t.Fatalf("the holder is stopped: %v", err)
 			}
-			if left := time.Until(first.Until()); left < Time-first.settleDuration()-Time/renewalsPerDuration || left > Time-first.settleDuration() {
+			if left := time.Until(first.Until()); left < DefaultDuration-first.settleDuration()-DefaultDuration/renewalsPerDuration || left > DefaultDuration-first.settleDuration() {
 				t.Fatalf("a call has %s", left)
 			}
 		}
@@ -217,7 +217,7 @@ func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
 		at.mu.Lock()
 		at.lose = 2
 		at.mu.Unlock()
-		time.Sleep(Time)
+		time.Sleep(DefaultDuration)
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Error(err)
 		}
@@ -241,7 +241,7 @@ func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
 		first := take(t, lead, by(1, 0))
 		held := take(t, at, under(1, first))
 		first.die()
-		if time.Sleep(Time); held.Guard(t.Context(), "CreateVpc") == nil || held.Until().After(time.Now()) {
+		if time.Sleep(DefaultDuration); held.Guard(t.Context(), "CreateVpc") == nil || held.Until().After(time.Now()) {
 			t.Error("a call goes out although somebody else may lead")
 		}
 		second := take(t, lead, by(2, 0))
@@ -322,7 +322,7 @@ func TestALeaseThatAUserDeletedHasOneHolderAfterwards(t *testing.T) {
 		at.data = nil
 		at.mu.Unlock()
 		second := take(t, at, by(2, 0))
-		time.Sleep(Time)
+		time.Sleep(DefaultDuration)
 		select {
 		case <-first.Lost():
 		default:
@@ -349,7 +349,7 @@ func TestAComputerThatSleptAsksBeforeItGoesOn(t *testing.T) {
 		if err := l.Guard(t.Context(), "CreateVpc"); err == nil || l.Until().After(time.Now()) {
 			t.Error("a call goes out after an hour without a renewal")
 		}
-		time.Sleep(Time / renewalsPerDuration)
+		time.Sleep(DefaultDuration / renewalsPerDuration)
 		synctest.Wait() // the renewal is due at the same moment
 		if err := l.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Errorf("it does not go on although nobody has followed: %v", err)

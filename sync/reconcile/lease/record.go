@@ -90,7 +90,7 @@ func readRecord(ctx context.Context, object Object) (Record, string, error) {
 	if err != nil {
 		return Record{}, "", err
 	}
-	r := Record{Seconds: Time.Seconds()}
+	r := Record{Seconds: DefaultDuration.Seconds()}
 	if err := json.Unmarshal(data, &r); err != nil {
 		return Record{}, "", fmt.Errorf("it is damaged; remove it when no service works on the cluster: %w", err)
 	}

@@ -212,7 +212,7 @@ func TestAProcessThatWakesUpWaitsUntilItKnowsWhetherItStillHasTheLease(t *testin
 			l := take(t, at, claim)
 			slept.Store(int64(time.Hour))
 			c.meanwhile(at)
-			l.Sure(t.Context())
+			l.WaitUntilKnown(t.Context())
 			if err := l.Guard(t.Context(), "CreateVpc"); !errors.Is(err, c.want) {
 				t.Errorf("%s: a call gets %v, want %v", name, err, c.want)
 			}

@@ -90,14 +90,14 @@ func (u upstream) trail() audit.Trail {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	losses, err := archive.Losses(audit.Ref, audit.Root)
+	losses, err := archive.FindLosses(audit.Ref, audit.Root)
 	if err != nil {
 		u.t.Fatal(err)
 	}
 	for _, l := range losses {
 		trail.Losses = append(trail.Losses, audit.Loss(l))
 	}
-	trail.Has = archive.Has
+	trail.Has = archive.HasCommit
 	return trail
 }
 

@@ -93,11 +93,11 @@ func New(version string) *Metrics {
 	m.registry.MustRegister(m.reconciles, m.reconcileSeconds, m.converged, m.due, m.sync, m.steps, m.waits, m.health, m.healthExpected, m.quorumMargin, m.unhealthyMembers, m.backup, m.verification, m.certificate,
 		m.awsCalls, m.awsThrottles, m.rateLimit, m.rateLimitWait, m.drift, m.images, m.stopped, m.notifications, m.unpushedRecords, m.leading, build, spooled,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	for command := range kopsbin.Runs() {
+	for command := range kopsbin.RunCounts() {
 		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "quorate_kops_runs_total", Help: "Number of kops processes started. Each change to a cluster runs one create and one update.",
 			ConstLabels: prometheus.Labels{"command": command},
-		}, func() float64 { return float64(kopsbin.Runs()[command]) }))
+		}, func() float64 { return float64(kopsbin.RunCounts()[command]) }))
 	}
 	m.perCluster = []*prometheus.MetricVec{
 		m.reconciles.MetricVec, m.reconcileSeconds.MetricVec, m.converged.MetricVec, m.due.MetricVec, m.sync.MetricVec, m.health.MetricVec, m.healthExpected.MetricVec, m.quorumMargin.MetricVec,
@@ -120,8 +120,8 @@ func (m *Metrics) Handler() http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second})
 }
 
-// Watch sets the spools whose queued statuses are counted at each scrape.
-func (m *Metrics) Watch(all ...Spool) {
+// SetSpools sets the spools whose queued statuses are counted at each scrape.
+func (m *Metrics) SetSpools(all ...Spool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spools = all
@@ -137,8 +137,8 @@ func (m *Metrics) countSpooledStatuses() float64 {
 	return float64(sum)
 }
 
-// Called counts one request to AWS. service and operation are the SDK's names.
-func (m *Metrics) Called(service, operation string, throttled bool) {
+// RecordAWSCall counts one request to AWS. service and operation are the SDK's names.
+func (m *Metrics) RecordAWSCall(service, operation string, throttled bool) {
 	m.awsCalls.WithLabelValues(service, operation).Inc()
 	throttles := m.awsThrottles.WithLabelValues(service, operation)
 	if throttled {
@@ -152,8 +152,8 @@ func (m *Metrics) RecordRateLimit(account, region, family string, limit float64,
 	m.rateLimitWait.WithLabelValues(account, region, family).Add(waited.Seconds())
 }
 
-// Leads records whether this replica is the leader. A standby drops its cluster and audit metrics, which would go stale.
-func (m *Metrics) Leads(isLeader bool) {
+// SetLeader records whether this replica is the leader. A standby drops its cluster and audit metrics, which would go stale.
+func (m *Metrics) SetLeader(isLeader bool) {
 	m.leading.Set(boolToFloat(isLeader))
 	if isLeader {
 		return
@@ -164,8 +164,8 @@ func (m *Metrics) Leads(isLeader bool) {
 	}
 }
 
-// Backup sets the time of an etcd cluster's latest backup. A zero time means that there is none, and is exported as 0.
-func (m *Metrics) Backup(cluster, etcd string, taken time.Time) {
+// SetBackupTime sets the time of an etcd cluster's latest backup. A zero time means that there is none, and is exported as 0.
+func (m *Metrics) SetBackupTime(cluster, etcd string, taken time.Time) {
 	m.backup.WithLabelValues(cluster, etcd).Set(float64(max(taken.Unix(), 0)))
 }
 
@@ -180,8 +180,8 @@ func (m *Metrics) SetBackupVerification(cluster, result string) {
 	}
 }
 
-// Certificate sets the earliest expiry time among the cluster's certificates of one type.
-func (m *Metrics) Certificate(cluster, certificateType string, expires time.Time) {
+// SetCertificateExpiry sets the earliest expiry time among the cluster's certificates of one type.
+func (m *Metrics) SetCertificateExpiry(cluster, certificateType string, expires time.Time) {
 	m.certificate.WithLabelValues(cluster, certificateType).Set(float64(expires.Unix()))
 }
 
@@ -190,8 +190,8 @@ func (m *Metrics) SetUnpushedAuditRecords(repository string, records int) {
 	m.unpushedRecords.WithLabelValues(repository).Set(float64(records))
 }
 
-// Notified counts a notification to a service such as "slack". sent is false if Quorate gave up on it.
-func (m *Metrics) Notified(service string, sent bool) {
+// RecordNotification counts a notification to a service such as "slack". sent is false if Quorate gave up on it.
+func (m *Metrics) RecordNotification(service string, sent bool) {
 	outcome := "sent"
 	if !sent {
 		outcome = "given-up"

@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
 	"github.com/quorate/quorate/apply/controlplane/etcdclient"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/apply/validation"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
@@ -46,11 +46,11 @@ func (three) Len() int { return 3 }
 func used(t *testing.T) *Metrics {
 	t.Helper()
 	m := New("v1.2.3")
-	m.Watch(three{})
-	m.Called("EC2", "DescribeVpcs", true)
+	m.SetSpools(three{})
+	m.RecordAWSCall("EC2", "DescribeVpcs", true)
 	m.RecordRateLimit("default", "us-east-1", "elbv2", 5, time.Second)
-	m.Notified("slack", true)
-	m.Leads(true)
+	m.RecordNotification("slack", true)
+	m.SetLeader(true)
 	m.SetUnpushedAuditRecords("", 2)
 	sizes := &controlplane.Status{Etcd: []etcdclient.Report{{Cluster: quorum.Cluster{Name: "main"}, Sizes: map[string]etcdclient.Size{"a": {File: 1 << 20}}}}}
 	m.Reconciled(statusOf(busy()), 3*time.Second, noon, noon.Add(time.Minute))
@@ -58,9 +58,9 @@ func used(t *testing.T) *Metrics {
 	m.SetStatus(status.Status{Name: ha, Sync: status.Synced, Health: health.Report{State: health.Down, Etcd: []health.Quorum{
 		{Name: "main", Voters: 3, Healthy: 3, Majority: 2}, {Name: "events", Voters: 3, Healthy: 1, Majority: 2},
 	}}})
-	m.Backup(ha, "main", noon)
+	m.SetBackupTime(ha, "main", noon)
 	m.SetBackupVerification(ha, "verified")
-	m.Certificate(ha, "authority", noon)
+	m.SetCertificateExpiry(ha, "authority", noon)
 	return m
 }
 
@@ -192,7 +192,7 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 
 func TestAStandbyTellsNothingOfClusters(t *testing.T) {
 	m := used(t)
-	m.Leads(false)
+	m.SetLeader(false)
 	w := httptest.NewRecorder()
 	m.Handler().ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 	if strings.Contains(w.Body.String(), ha) || !strings.Contains(w.Body.String(), "\nquorate_leading 0\n") {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/condition"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 )
 
 // State is the current phase of a rollout, or its result.
@@ -152,7 +152,7 @@ func (r Record) Statistics() string {
 		parts = append(parts, "lowest etcd quorum "+r.LowestQuorum.String())
 	}
 	if len(r.Rollbacks) > 0 {
-		parts = append(parts, "rolled back "+printable.Some(r.Rollbacks, 3, ", "))
+		parts = append(parts, "rolled back "+printable.JoinFirst(r.Rollbacks, 3, ", "))
 	}
 	return strings.Join(parts, ", ")
 }

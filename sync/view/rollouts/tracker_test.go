@@ -12,10 +12,10 @@ import (
 
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sim/statetest"
 	"github.com/quorate/quorate/sync/approval/promotion"
 	"github.com/quorate/quorate/sync/approval/rules"
@@ -39,7 +39,7 @@ func rolling(healthy int, instances ...string) reconcile.Result {
 	stage := render.Stage{Group: group.Ref()}
 	for _, id := range instances {
 		r.Planned.State.Instances = append(r.Planned.State.Instances, topology.Instance{ID: id, State: "running"})
-		stage.Instances = append(stage.Instances, render.Going{ID: id})
+		stage.Instances = append(stage.Instances, render.OutgoingInstance{ID: id})
 	}
 	r.Planned.Rollout.Stages = []render.Stage{stage}
 	r.Planned.Plan.Changes = []diff.Change{{Ref: group.Ref(), Effect: diff.Roll}}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/diff"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/status"
 )
 
@@ -31,7 +31,7 @@ func (r *Record) describePlan(plan render.Plan) {
 		r.Diff = listFields(plan)
 	}
 	if more := len(r.Diff) - maxDiffLines; more > 0 {
-		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.More(more)})
+		r.Diff = append(r.Diff[:maxDiffLines], DiffLine{Resource: printable.AndMore(more)})
 	}
 	// Blockers and warnings go out of date. The record's Reason has the current one.
 	r.Summary = slices.DeleteFunc(summary.Rows, func(row render.Row) bool {

@@ -15,7 +15,7 @@ import (
 
 // why is a reason that only has words.
 func why(text string) condition.Condition {
-	return condition.Of(condition.RequestFailed, "why", text).By(condition.AWS)
+	return condition.Of(condition.RequestFailed, "why", text).WithActor(condition.AWS)
 }
 
 func TestAStatusBeginsWithWhatMatters(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Table writes a header and one line for each cluster. The last column is never truncated.
-func Table(w io.Writer, all []status.Status, now time.Time) error {
+// WriteTable writes a header and one line for each cluster. The last column is never truncated.
+func WriteTable(w io.Writer, all []status.Status, now time.Time) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "CLUSTER\tREGION\tKUBERNETES\tCOMMIT\tETCD\tHEALTH\tSYNC\tOBSERVED\tWHO\tWHY")
 	for _, s := range all {
@@ -87,8 +87,8 @@ func describeAge(report health.Report, now time.Time) string {
 	return max(now.Sub(report.ObservedAt), 0).Truncate(time.Second).String()
 }
 
-// Details writes one cluster's full status: what is running or queued, what is wrong, and who must do what.
-func Details(w io.Writer, s status.Status, now time.Time) error {
+// WriteDetails writes one cluster's full status: what is running or queued, what is wrong, and who must do what.
+func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Cluster:    %s\n", printable.Line(s.Name))
 	if operation := describeOperation(s); operation != "" {
@@ -156,7 +156,7 @@ func writeCauses(b *strings.Builder, prefix string, conditions []condition.Condi
 
 func writeOmittedCount(b *strings.Builder, total int) {
 	if total > maxListed {
-		fmt.Fprintf(b, "  %s\n", printable.More(total-maxListed))
+		fmt.Fprintf(b, "  %s\n", printable.AndMore(total-maxListed))
 	}
 }
 

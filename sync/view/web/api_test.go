@@ -17,7 +17,7 @@ import (
 // TestTheAPIAnswersAsItIsDescribed asks for every path of the description, which allows no field that it does not name.
 func TestTheAPIAnswersAsItIsDescribed(t *testing.T) {
 	b, kept := busy(t), plans(t, proposal())
-	b.Planned(planned().Render())
+	b.SetPlan(planned().Render())
 	must(t, b.heardBy(&paper{}).Begin(begun()))
 	h, _ := healthy(t)
 	handler := Handler(Config{Health: h, Board: b, Plans: kept, Metrics: http.NotFoundHandler()})
@@ -62,7 +62,7 @@ func TestWhoListensHearsOfChanges(t *testing.T) {
 		if !lines.Scan() || lines.Text() != "data: changed" || !lines.Scan() {
 			t.Fatalf("heard %q: %v", lines.Text(), lines.Err())
 		}
-		b.Follow("", raise, described(ha))
+		b.SetHead("", raise, described(ha))
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/actual/health"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/state"
 	"github.com/quorate/quorate/sync/status"
@@ -78,15 +78,15 @@ func (b *Board) nextChange() <-chan struct{} {
 	return b.changed
 }
 
-// Planned stores the plan of a reconcile. Call it before the first step runs.
-func (b *Board) Planned(p render.Plan) {
+// SetPlan stores the plan of a reconcile. Call it before the first step runs.
+func (b *Board) SetPlan(p render.Plan) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.planned[p.Cluster] = newRunFromPlan(p)
 }
 
-// Progress updates the outcome of one step in the cluster's running reconcile, if there is one.
-func (b *Board) Progress(cluster string, step audit.Step) {
+// UpdateStep updates the outcome of one step in the cluster's running reconcile, if there is one.
+func (b *Board) UpdateStep(cluster string, step audit.Step) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if run, isRunning := b.running[cluster]; isRunning {
@@ -125,9 +125,9 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 	}
 }
 
-// Follow sets the head commit of a repository. Clusters that the commit no longer defines are removed from the board, but their
+// SetHead sets the head commit of a repository. Clusters that the commit no longer defines are removed from the board, but their
 // history stays available. extraClusters are the clusters that are reconciled without valid manifests.
-func (b *Board) Follow(repository string, commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
+func (b *Board) SetHead(repository string, commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
 	head := Head{Repository: repository, Commit: commit, clusters: slices.Clone(extraClusters)}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		for _, p := range units[path].Errors() {
@@ -146,9 +146,9 @@ func (b *Board) Follow(repository string, commit Commit, units map[string]manife
 	b.notifyChangeLocked()
 }
 
-// Trail returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first
+// WrapRecorder returns a Recorder that shows each reconcile on the board and forwards every call to next. subject returns the first
 // line of a commit's message.
-func (b *Board) Trail(next audit.Recorder, subject func(commit string) string) audit.Recorder {
+func (b *Board) WrapRecorder(next audit.Recorder, subject func(commit string) string) audit.Recorder {
 	return boardRecorder{b, subject, next}
 }
 

@@ -19,12 +19,12 @@ import (
 
 	"github.com/quorate/quorate/actual/health"
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/order"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/git/manifests"
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 	"github.com/quorate/quorate/sync/reconcile"
@@ -67,7 +67,7 @@ func boardIn(t *testing.T, dir string) *Board {
 	if err := b.Open(); err != nil {
 		t.Fatal(err)
 	}
-	b.Follow("", raise, described(ha))
+	b.SetHead("", raise, described(ha))
 	return b
 }
 
@@ -83,7 +83,7 @@ func described(clusters ...string) map[string]manifests.Unit {
 }
 
 func (b *Board) heardBy(p *paper) audit.Recorder {
-	return b.Trail(p, func(string) string { return raise.Subject })
+	return b.WrapRecorder(p, func(string) string { return raise.Subject })
 }
 
 // planned is a roll of two zones.
@@ -164,11 +164,11 @@ func must(t *testing.T, errs ...error) {
 func TestAReconcileIsShownWhileItGoesOnAndAfterIt(t *testing.T) {
 	b, paper := board(t), &paper{}
 	trail := b.heardBy(paper)
-	b.Planned(planned().Render())
+	b.SetPlan(planned().Render())
 	known := begun()
 	known.Author, known.PullRequest, known.Approver = "Grace", "https://git.example.com/pulls/7", "Lin"
 	must(t, trail.Begin(known))
-	b.Progress(ha, outcomeA())
+	b.UpdateStep(ha, outcomeA())
 	of := "/runs/" + ha + "/" + commit
 	shows(t, b, of, "Running reconcile", "<dd>running", "2 roll", "etcd main catches up", "one zone after the other", "not finished",
 		"Grace", "https://git.example.com/pulls/7", "<dd>Lin</dd>",
@@ -200,7 +200,7 @@ func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 	b := board(t)
 	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
-			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").By("Deployment/web").Lasting(noon, noon.Add(time.Hour))},
+			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
 			{Ref: zoneB, State: apply.Waiting, Behind: zoneA, Reason: because("it comes after")},
 		},
 		Etcd: []quorum.Verdict{{Cluster: "events", Reason: because("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
@@ -254,7 +254,7 @@ func TestPagesOutliveTheProcess(t *testing.T) {
 	first := boardIn(t, dir)
 	trail := first.heardBy(&paper{})
 	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	first.Planned(planned().Render())
+	first.SetPlan(planned().Render())
 	late := begun()
 	late.Began = noon.Add(time.Hour)
 	must(t, trail.Begin(late)) // and the process is killed
@@ -325,13 +325,13 @@ func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	b := board(t)
 	p := planned()
 	p.Steps[0].Why = evil
-	b.Planned(p.Render())
+	b.SetPlan(p.Render())
 	r := ended(audit.Failed, evil)
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
 	r.Steps[0].Reason, r.Steps[0].Zone, r.Steps[0].Effect, r.Steps[0].Quorum.Cluster = evil, evil, evil, evil
 	must(t, b.heardBy(&paper{}).Record(t.Context(), r))
 	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: because(evil).By(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: because(evil)}},
+		Outcomes: []apply.Outcome{{Ref: topology.Ref{Kind: topology.KindVPC, Name: evil}, State: apply.Waiting, Reason: because(evil).WithActor(evil)}}, Etcd: []quorum.Verdict{{Cluster: evil, Reason: because(evil)}},
 	}})
 	page := shows(t, b, "/runs/"+ha+"/"+commit) + shows(t, b, "/clusters/"+ha) + shows(t, b, "/")
 	for _, bad := range []string{"<script>", `href="javascript`} {
@@ -387,7 +387,7 @@ func TestStatusesLinkToTheirPages(t *testing.T) {
 		{"quorate/apply/../x", "", ""},
 	} {
 		p := &posted{}
-		must(t, Linked{p, public}.Post(t.Context(), commitstatus.Status{Commit: commit, Context: c.context, URL: c.url}))
+		must(t, LinkingPoster{p, public}.Post(t.Context(), commitstatus.Status{Commit: commit, Context: c.context, URL: c.url}))
 		if p.last.URL != c.want {
 			t.Errorf("%s: %q, want %q", c.context, p.last.URL, c.want)
 		}
@@ -398,7 +398,7 @@ func plans(t *testing.T, all ...render.Page) *Plans {
 	t.Helper()
 	kept := NewPlans(t.TempDir(), slog.New(slog.NewTextHandler(t.Output(), nil)))
 	for _, p := range all {
-		kept.Keep(p)
+		kept.Save(p)
 	}
 	return kept
 }
@@ -462,7 +462,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 		if i == maxPlans+2 {
 			p.Plan = strings.Repeat("one more line\n", maxPlanText/10)
 		}
-		plans.Keep(p)
+		plans.Save(p)
 	}
 	files, err := filepath.Glob(filepath.Join(plans.dir, "*", "*"))
 	if err != nil || len(files) != maxPlans {
@@ -474,7 +474,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 	}
 	p := proposal()
 	p.Cluster = "../x"
-	plans.Keep(p)
+	plans.Save(p)
 	if outside, _ := filepath.Glob(filepath.Join(plans.dir, "x*")); len(outside) > 0 {
 		t.Errorf("outside: %v", outside)
 	}
@@ -483,7 +483,7 @@ func TestOldPlansMakePlaceAndLongOnesAreCut(t *testing.T) {
 func TestTheLinksOfPlansLeadToThem(t *testing.T) {
 	public, err := url.Parse("https://ops.example.com/quorate/")
 	must(t, err)
-	one, all := PlanPages(public, commit, ha)
+	one, all := PlanPageURLs(public, commit, ha)
 	if want := "https://ops.example.com/quorate/plans/" + commit; all != want || one != want+"/"+ha {
 		t.Errorf("%s, %s", one, all)
 	}
@@ -518,9 +518,9 @@ func TestAPageShowsOnlyWhatCanBeSeen(t *testing.T) {
 
 func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	b := board(t)
-	b.Follow("", raise, described("a.example.com", "b.example.com", "c.example.com", "d.example.com"))
+	b.SetHead("", raise, described("a.example.com", "b.example.com", "c.example.com", "d.example.com"))
 	waits := func(who condition.Actor) reconcile.Result {
-		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("it boots").By(who)}}}
+		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("it boots").WithActor(who)}}}
 	}
 	b.reconciled("a.example.com", raise, reconcile.Result{})
 	b.reconciled("b.example.com", raise, waits(condition.AWS))
@@ -542,9 +542,9 @@ func TestTheBoardShowsWhatTheBranchDescribes(t *testing.T) {
 	must(t, b.heardBy(&paper{}).Record(t.Context(), ended(audit.Changed, "")))
 	b.reconciled(ha, raise, reconcile.Result{})
 	broken := Commit{Hash: strings.Repeat("b", 40), Subject: "Oops"}
-	b.Follow("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
+	b.SetHead("", broken, map[string]manifests.Unit{"clusters": {Problems: []desired.Problem{{File: "ha.yaml", Line: 7, Severity: desired.Error, Message: "no such zone"}}}})
 	shows(t, b, "/", "Not applied: commit", "Oops", "ha.yaml:7", "no such zone", "/clusters/"+ha)
-	b.Follow("", raise, described("other.example.com"))
+	b.SetHead("", raise, described("other.example.com"))
 	page := shows(t, b, "/", "No longer managed", "/runs/"+ha, "/clusters/other.example.com")
 	if strings.Contains(page, "Oops") || strings.Contains(page, "/clusters/"+ha) {
 		t.Errorf("something is still there:\n%s", page)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/apply"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/sim/browsertest"
 	"github.com/quorate/quorate/sim/testprocess"
@@ -57,15 +57,15 @@ func crowded(t *testing.T) *Board {
 	t.Helper()
 	b := board(t)
 	trail := b.heardBy(&paper{})
-	b.Planned(planned().Render())
+	b.SetPlan(planned().Render())
 	must(t, trail.Begin(begun()), trail.Record(t.Context(), ended(audit.Changed, "")))
-	b.Planned(planned().Render())
+	b.SetPlan(planned().Render())
 	later := begun()
 	later.Began = noon.Add(time.Hour)
 	must(t, trail.Begin(later))
-	b.Progress(ha, outcomeA())
+	b.UpdateStep(ha, outcomeA())
 	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
-		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: because("the pods of Deployment/web may not go yet").By("Deployment/web").Begun(noon)}},
+		Outcomes: []apply.Outcome{{Ref: zoneA, State: apply.Waiting, Reason: because("the pods of Deployment/web may not go yet").WithActor("Deployment/web").WithSince(noon)}},
 		Etcd:     []quorum.Verdict{{Cluster: "main", Reason: because("All members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 3, Majority: 2}}},
 	}})
 	return b
@@ -154,7 +154,7 @@ func TestARollIsWatchedLive(t *testing.T) {
 	nodes[1] = node("b", "")
 	nodes[2].Leaving = noon
 	next.Planned.Rollout.Stages = next.Planned.Rollout.Stages[1:]
-	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: because("the leader moves first").By(condition.Service)}}
+	next.Report.Outcomes = []apply.Outcome{{Ref: nodes[2].Group, State: apply.Waiting, Reason: because("the leader moves first").WithActor(condition.Service)}}
 	board.reconciled(ha, raise, next)
 	b.Until("document.querySelector('.zones .leaving h3').textContent.startsWith('us-east-1c')")
 	b.Until("document.querySelector('#now').textContent.includes('the leader moves first')")
@@ -166,9 +166,9 @@ func TestARollIsWatchedLive(t *testing.T) {
 	}
 
 	// A service that begins again knows nothing at first.
-	board.Follow("", raise, nil)
+	board.SetHead("", raise, nil)
 	b.Until("document.getElementById('news').textContent.includes('no data for this page') && document.querySelectorAll('.zones > li').length === 3")
-	board.Follow("", raise, described(ha))
+	board.SetHead("", raise, described(ha))
 	b.Until("document.getElementById('news').textContent === 'Live' && window.same")
 }
 

@@ -76,7 +76,7 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 	// Her page stays open while the service begins again, which forgets who has signed in.
 	anew(func() {
 		may(ada, "POST", "/signout")
-		board.Follow("", raise, described(ha))
+		board.SetHead("", raise, described(ha))
 	})
 	ada.Click("header button")
 	ada.Until("document.title.includes('You are signed out') && document.readyState === 'complete'")

@@ -217,27 +217,27 @@ func (l links) writeMessagePage(w http.ResponseWriter, code int, title, text str
 
 // dropUnprintable is a mapping for bytes.Map. It removes the unprintable characters that untrusted text could bring into a page.
 func dropUnprintable(c rune) rune {
-	if c == '\n' || c == '\t' || printable.Rune(c) {
+	if c == '\n' || c == '\t' || printable.IsPrintable(c) {
 		return c
 	}
 	return -1
 }
 
-// Page returns the URL of the page with a cluster's reconciles for one commit.
-func Page(public *url.URL, cluster, commit string) string {
+// CommitPageURL returns the URL of the page with a cluster's reconciles for one commit.
+func CommitPageURL(public *url.URL, cluster, commit string) string {
 	return newLinks(public).absoluteURL("runs", cluster, commit)
 }
 
-// PlanPages returns the URL of one cluster's plan for a pull request commit, and the URL of the list of all plans for that
+// PlanPageURLs returns the URL of one cluster's plan for a pull request commit, and the URL of the list of all plans for that
 // commit.
-func PlanPages(public *url.URL, head, cluster string) (one, all string) {
+func PlanPageURLs(public *url.URL, head, cluster string) (one, all string) {
 	l := newLinks(public)
 	return l.absoluteURL("plans", head, cluster), l.absoluteURL("plans", head)
 }
 
-// Linked is a [commitstatus.Poster] that adds a link to the UI to each status. The link depends only on the cluster and the
+// LinkingPoster is a [commitstatus.Poster] that adds a link to the UI to each status. The link depends only on the cluster and the
 // commit, so that a new reconcile does not make an unchanged status appear new.
-type Linked struct {
+type LinkingPoster struct {
 	Next   commitstatus.Poster
 	Public *url.URL
 }
@@ -246,10 +246,10 @@ type Linked struct {
 var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}
 
 // Post sets the URL of an apply or drift status that has none, and forwards the status to Next.
-func (l Linked) Post(ctx context.Context, s commitstatus.Status) error {
+func (l LinkingPoster) Post(ctx context.Context, s commitstatus.Status) error {
 	for _, prefix := range linkedContexts {
 		if cluster, hasPrefix := strings.CutPrefix(s.Context, prefix); hasPrefix && s.URL == "" && clusterNamePattern.MatchString(cluster) {
-			s.URL = Page(l.Public, cluster, s.Commit)
+			s.URL = CommitPageURL(l.Public, cluster, s.Commit)
 		}
 	}
 	return l.Next.Post(ctx, s)

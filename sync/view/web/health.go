@@ -45,15 +45,15 @@ func NewHealth(dir string, interval time.Duration) *Health {
 	}
 }
 
-// Turn records that a repository's loop has run another iteration.
-func (h *Health) Turn(repository string) {
+// RecordLoopIteration records that a repository's loop has run another iteration.
+func (h *Health) RecordLoopIteration(repository string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.lastIteration[repository] = h.now()
 }
 
-// Begin records that this replica has become the leader.
-func (h *Health) Begin() {
+// SetLeading records that this replica has become the leader.
+func (h *Health) SetLeading() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standby = false
@@ -61,9 +61,9 @@ func (h *Health) Begin() {
 	clear(h.lastIteration) // the repositories' loops start now
 }
 
-// StandBy records that another replica is the leader, and counts as a loop iteration for [Health.Alive]. reason says why this
+// SetStandby records that another replica is the leader, and counts as a loop iteration for [Health.Alive]. reason says why this
 // replica could not take over, or is empty if it could.
-func (h *Health) StandBy(reason string) {
+func (h *Health) SetStandby(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.standby = true
@@ -72,8 +72,8 @@ func (h *Health) StandBy(reason string) {
 	h.lastIteration[""] = h.now()
 }
 
-// Read records the result of polling a repository.
-func (h *Health) Read(repository string, err error) {
+// RecordPoll records the result of polling a repository.
+func (h *Health) RecordPoll(repository string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
@@ -81,8 +81,8 @@ func (h *Health) Read(repository string, err error) {
 	}
 }
 
-// Observed records whether a reconcile could observe the cluster in AWS.
-func (h *Health) Observed(cluster string, err error) {
+// RecordObservation records whether a reconcile could observe the cluster in AWS.
+func (h *Health) RecordObservation(cluster string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.observeErrors[cluster] = err

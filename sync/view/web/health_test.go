@@ -16,9 +16,9 @@ import (
 func TestAStandbyIsReadyIfItCouldFollow(t *testing.T) {
 	fresh := NewHealth(t.TempDir(), 30*time.Second)
 	follower, _ := healthy(t)
-	follower.StandBy("")
+	follower.SetStandby("")
 	waiting, _ := healthy(t)
-	waiting.StandBy("quorate run on a (process 1) holds the lease")
+	waiting.SetStandby("quorate run on a (process 1) holds the lease")
 	for want, h := range map[string]*Health{
 		"standby: it is not known yet which service leads": fresh, "<nil>": follower, "standby: quorate run on a (process 1) holds the lease": waiting,
 	} {
@@ -41,10 +41,10 @@ func healthy(t *testing.T) (*Health, *clock) {
 	c := &clock{noon}
 	h := NewHealth(t.TempDir(), 30*time.Second)
 	h.now = func() time.Time { return c.now }
-	h.Begin()
-	h.Turn("")
-	h.Read("", nil)
-	h.Observed("ha.example.com", nil)
+	h.SetLeading()
+	h.RecordLoopIteration("")
+	h.RecordPoll("", nil)
+	h.RecordObservation("ha.example.com", nil)
 	if err := errors.Join(h.Alive(), h.Ready()); err != nil {
 		t.Fatal(err)
 	}
@@ -57,13 +57,16 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 		happens func(h *Health, c *clock)
 		ready   bool
 	}{
-		"one look that fails":             {func(h *Health, c *clock) { c.after(time.Minute); h.Read("", away) }, true},
-		"a repository that is away":       {func(h *Health, c *clock) { c.after(3 * time.Minute); h.Read("", away) }, false},
-		"one repository of two":           {func(h *Health, c *clock) { c.after(3 * time.Minute); h.Read("", away); h.Read("b", nil) }, true},
-		"the only cluster out of sight":   {func(h *Health, _ *clock) { h.Observed("ha.example.com", away) }, false},
-		"one cluster of two":              {func(h *Health, _ *clock) { h.Observed("two", away) }, true},
-		"the other cluster was removed":   {func(h *Health, _ *clock) { h.Observed("two", away); h.Forget("ha.example.com") }, false},
-		"a cluster that is seen again":    {func(h *Health, _ *clock) { h.Observed("ha.example.com", away); h.Observed("ha.example.com", nil) }, true},
+		"one look that fails":           {func(h *Health, c *clock) { c.after(time.Minute); h.RecordPoll("", away) }, true},
+		"a repository that is away":     {func(h *Health, c *clock) { c.after(3 * time.Minute); h.RecordPoll("", away) }, false},
+		"one repository of two":         {func(h *Health, c *clock) { c.after(3 * time.Minute); h.RecordPoll("", away); h.RecordPoll("b", nil) }, true},
+		"the only cluster out of sight": {func(h *Health, _ *clock) { h.RecordObservation("ha.example.com", away) }, false},
+		"one cluster of two":            {func(h *Health, _ *clock) { h.RecordObservation("two", away) }, true},
+		"the other cluster was removed": {func(h *Health, _ *clock) { h.RecordObservation("two", away); h.Forget("ha.example.com") }, false},
+		"a cluster that is seen again": {func(h *Health, _ *clock) {
+			h.RecordObservation("ha.example.com", away)
+			h.RecordObservation("ha.example.com", nil)
+		}, true},
 		"a deleted state folder":          {func(h *Health, _ *clock) { h.stateDir = filepath.Join(h.stateDir, "gone") }, true},
 		"an unwritable state folder":      {func(h *Health, _ *clock) { h.stateDir = "/dev/null/state" }, false},
 		"nothing was read since it began": {func(h *Health, _ *clock) { clear(h.lastPoll) }, false},
@@ -83,9 +86,9 @@ func TestReadyMeansThatTheWorkCanBeDone(t *testing.T) {
 
 func TestALoopThatHangsIsNotAlive(t *testing.T) {
 	h, c := healthy(t)
-	h.Turn("other")
+	h.RecordLoopIteration("other")
 	c.after(14 * time.Minute)
-	h.Turn("other")
+	h.RecordLoopIteration("other")
 	if err := h.Alive(); err != nil {
 		t.Errorf("a long fetch: %v", err)
 	}
@@ -93,7 +96,7 @@ func TestALoopThatHangsIsNotAlive(t *testing.T) {
 	if err := h.Alive(); err == nil {
 		t.Error("one loop of two hangs, and nobody says so")
 	}
-	h.Turn("")
+	h.RecordLoopIteration("")
 	if err := h.Alive(); err != nil {
 		t.Errorf("it turned again: %v", err)
 	}
@@ -103,7 +106,7 @@ func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
 	c := &clock{noon}
 	h := NewHealth(t.TempDir(), 0)
 	h.now = func() time.Time { return c.now }
-	h.Begin()
+	h.SetLeading()
 	c.after(16 * time.Minute)
 	if h.Alive() == nil {
 		t.Error("alive")
@@ -113,7 +116,7 @@ func TestALoopThatNeverBeginsIsNotAlive(t *testing.T) {
 func TestProbesSayNothingThatStrangersMayNotKnow(t *testing.T) {
 	h, c := healthy(t)
 	c.after(time.Hour)
-	h.Read("", errors.New("https://user:hush@git.example.com: refused"))
+	h.RecordPoll("", errors.New("https://user:hush@git.example.com: refused"))
 	w := get(t, Handler(Config{Health: h, Board: board(t), Plans: plans(t), Metrics: http.NotFoundHandler()}), "/readyz")
 	if w.Code != http.StatusServiceUnavailable || strings.Contains(w.Body.String(), "hush") {
 		t.Errorf("%d %s", w.Code, w.Body)

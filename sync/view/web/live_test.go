@@ -20,10 +20,10 @@ func busy(t *testing.T) *Board {
 	t.Helper()
 	b := board(t)
 	b.now = func() time.Time { return time.Now().Add(-20 * time.Second) }
-	b.Follow("", raise, described(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
+	b.SetHead("", raise, described(ha, "canary.example.com", "edge.example.com", "shop.example.com", "staging.example.com"))
 	before := ended(audit.Changed, "")
 	before.Began, before.Ended = time.Now().Add(-5*time.Hour), time.Now().Add(-5*time.Hour+time.Minute)
-	b.Planned(planned().Render())
+	b.SetPlan(planned().Render())
 	must(t, b.heardBy(&paper{}).Record(t.Context(), before))
 	rolls, whole := roll(), roll()
 	for i, of := range []reconcile.Result{rolls, whole} {
@@ -47,7 +47,7 @@ func busy(t *testing.T) *Board {
 	b.reconciled("edge.example.com", raise, whole)
 	b.reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	stuck := whole
-	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).Begun(time.Now().Add(-50 * time.Minute))}
+	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
 	b.reconciled("shop.example.com", raise, stuck)
 	return b
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/printable"
 	"github.com/quorate/quorate/internal/zoneloss"
-	"github.com/quorate/quorate/render"
 	"github.com/quorate/quorate/sync/status"
 	"github.com/quorate/quorate/sync/view/audit"
 )
@@ -25,7 +25,7 @@ const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"stamp":           func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 	"moment":          func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
-	"about":           render.About,
+	"about":           render.FormatEstimate,
 	"took":            func(s audit.Step) string { return formatStepDuration(time.Duration(s.Milliseconds) * time.Millisecond) },
 	"outcome":         formatStepOutcome,
 	"margins":         formatMargins,

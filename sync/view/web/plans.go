@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/internal/durable"
-	"github.com/quorate/quorate/render"
 )
 
 const (
@@ -43,9 +43,9 @@ func (s *Plans) filePath(head, cluster string) (string, error) {
 	return filepath.Join(s.dir, head, cluster+".json"), nil
 }
 
-// Keep stores a plan, replacing any earlier one for the same commit and cluster. A failure is only logged, because the plan is
+// Save stores a plan, replacing any earlier one for the same commit and cluster. A failure is only logged, because the plan is
 // also posted on the pull request.
-func (s *Plans) Keep(p render.Page) {
+func (s *Plans) Save(p render.Page) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.writeAndPrune(p); err != nil {

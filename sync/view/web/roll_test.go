@@ -6,12 +6,12 @@ import (
 	"github.com/quorate/quorate/actual"
 	"github.com/quorate/quorate/apply"
 	"github.com/quorate/quorate/apply/controlplane"
-	"github.com/quorate/quorate/apply/controlplane/quorum"
 	"github.com/quorate/quorate/apply/controlplane/rollout"
+	"github.com/quorate/quorate/apply/quorum"
 	"github.com/quorate/quorate/condition"
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/reconcile"
 	"github.com/quorate/quorate/topology"
 )
@@ -43,14 +43,14 @@ func roll() reconcile.Result {
 	b.Leaving, b.Balancers[0], b.NotReady = noon, rollout.Balancer{State: rollout.Draining}, []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}
 	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].Behind = quorum.Unhealthy, "it does not answer", false, 14
 	stage := func(g topology.Ref, role topology.Role, zone, order string) render.Stage {
-		s := render.Stage{Group: g, Role: role, Zones: []string{zone}, Instances: []render.Going{{ID: "i", Zone: zone}}, Order: order, Seconds: 290, Each: 290}
+		s := render.Stage{Group: g, Role: role, Zones: []string{zone}, Instances: []render.OutgoingInstance{{ID: "i", Zone: zone}}, Order: order, Seconds: 290, Each: 290}
 		if role == topology.ControlPlane {
 			s.Margins = []render.Margin{{Etcd: "main", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}}
 		}
 		return s
 	}
 	c := node("c", "events")
-	drains := condition.Of(condition.DrainEnding, "node", "ip-172-20-64-5").Prefix("control plane 1/3: ").Begun(time.Now().Add(-90 * time.Second))
+	drains := condition.Of(condition.DrainEnding, "node", "ip-172-20-64-5").Prefix("control plane 1/3: ").WithSince(time.Now().Add(-90 * time.Second))
 	return reconcile.Result{
 		Planned: reconcile.Planned{
 			Cluster: desired.Cluster{Name: ha, Region: "us-east-1", KubernetesVersion: "v1.36.3", Topology: wanted},

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/diff"
-	"github.com/quorate/quorate/render"
+	"github.com/quorate/quorate/diff/render"
 	"github.com/quorate/quorate/sync/view/audit"
 )
 

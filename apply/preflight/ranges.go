@@ -35,7 +35,7 @@ func checkRanges(ctx context.Context, c awsapi.Clients, in Input, f *Findings) e
 	}
 	for vpc, subnets := range newSubnets {
 		pages := ec2.NewDescribeSubnetsPaginator(c.EC2, &ec2.DescribeSubnetsInput{Filters: []ec2types.Filter{awsapi.Filter("vpc-id", vpc)}})
-		existing, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
+		existing, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSubnetsOutput) []ec2types.Subnet { return p.Subnets })
 		if err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func checkSubnetOverlaps(newSubnets []topology.Subnet, existing []ec2types.Subne
 }
 
 func formatSubnet(s ec2types.Subnet) string {
-	if name := awsapi.TagOf(s.Tags, topology.TagName); name != "" {
+	if name := awsapi.TagValue(s.Tags, topology.TagName); name != "" {
 		return aws.ToString(s.SubnetId) + " (" + name + ")"
 	}
 	return aws.ToString(s.SubnetId)

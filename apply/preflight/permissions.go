@@ -166,7 +166,7 @@ func (p permit) requiredActions(c Change) []string {
 		list = append(list, "ec2:CreateTags")
 	}
 	switch {
-	case c.isCreate() && topology.Owner(c.Want) == topology.Owned:
+	case c.isCreate() && topology.OwnershipOf(c.Want) == topology.Owned:
 		return append(list, strings.Fields(p.create)...)
 	case c.isDelete():
 		return strings.Fields(p.remove)
@@ -226,7 +226,7 @@ func (in Input) findReferenced(r topology.Resource, kind topology.Kind) (found t
 	if r == nil || r.Ref().Kind == kind {
 		return r
 	}
-	for _, ref := range topology.Needs(r) {
+	for _, ref := range topology.Dependencies(r) {
 		want, _ := in.Want.Get(ref)
 		have, _ := in.Have.Topology.Get(ref)
 		found = cmp.Or(found, in.findReferenced(cmp.Or(want, have), kind))
@@ -254,7 +254,7 @@ func (s simulations) addIndirectActions(in Input, c Change) {
 	setsGroupTemplate := kind == topology.KindAutoScalingGroup && c.touches("template")
 	if setsProfileRole || setsGroupTemplate {
 		// A shared role is skipped: its ARN may have a path, which is not known here.
-		if role := in.findReferenced(c.Want, topology.KindIAMRole); role != nil && topology.Owner(role) == topology.Owned {
+		if role := in.findReferenced(c.Want, topology.KindIAMRole); role != nil && topology.OwnershipOf(role) == topology.Owned {
 			s.addActions("passed role", c, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
 		}
 	}
@@ -278,11 +278,11 @@ func (s simulations) addRolloutActions(in Input, c Change, group topology.AutoSc
 	if volumes := topology.EtcdVolumes(in.Want); len(volumes) > 0 {
 		s.addForChange(in, Change{Ref: volumes[0].Ref(), Want: volumes[0]}, "ec2:CreateSnapshot")
 	}
-	if classic := in.findReferenced(group, topology.KindClassicELB); classic != nil && topology.Owner(classic) == topology.Owned {
+	if classic := in.findReferenced(group, topology.KindClassicELB); classic != nil && topology.OwnershipOf(classic) == topology.Owned {
 		s.addForChange(in, Change{Ref: classic.Ref(), Want: classic}, "elasticloadbalancing:DeregisterInstancesFromLoadBalancer", "elasticloadbalancing:RegisterInstancesWithLoadBalancer")
 	}
 	for _, ref := range group.TargetGroups {
-		if target, found := in.Want.Get(ref); found && topology.Owner(target) == topology.Owned {
+		if target, found := in.Want.Get(ref); found && topology.OwnershipOf(target) == topology.Owned {
 			s.addForChange(in, Change{Ref: ref, Want: target}, "elasticloadbalancing:DeregisterTargets", "elasticloadbalancing:RegisterTargets")
 			return
 		}
@@ -305,10 +305,10 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 			return false
 		}
 		_, err := c.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: aws.String(path.Base(s.arnSuffix))})
-		return !awsapi.NotFound(err) // the permission is only needed if the role is known to be missing
+		return !awsapi.IsNotFound(err) // the permission is only needed if the role is known to be missing
 	})
 	kinds := slices.Sorted(maps.Keys(byKind))
-	denied, err := awsapi.Each(ctx, kinds, func(ctx context.Context, kind topology.Kind) ([]string, error) {
+	denied, err := awsapi.MapConcurrently(ctx, kinds, func(ctx context.Context, kind topology.Kind) ([]string, error) {
 		return byKind[kind].simulate(ctx, c.IAM, in, callerARN)
 	})
 	if err != nil {
@@ -323,7 +323,7 @@ func checkPermissions(ctx context.Context, c awsapi.Clients, in Input, f *Findin
 	for i, kind := range kinds {
 		for _, action := range denied[i] {
 			n := byKind[kind].actions[action]
-			f.addProblem(byKind[kind].ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.Remedy(action)))
+			f.addProblem(byKind[kind].ref, condition.Of(condition.PermissionMissing, "action", action, "changes", printable.Count(n, "change needs", "changes need"), "how", awsapi.AccessDeniedRemedy(action)))
 		}
 	}
 	return nil
@@ -339,7 +339,7 @@ func (s simulations) warnOfUncertain(f *Findings) {
 	}
 	formatActions := func(actions []string) string {
 		slices.Sort(actions)
-		return printable.Some(slices.Compact(actions), 3, ", ")
+		return printable.JoinFirst(slices.Compact(actions), 3, ", ")
 	}
 	if len(deniedBySCP) > 0 {
 		f.addWarning("IAM's simulator says that a service control policy denies %s; it cannot evaluate the conditions of such policies, so the calls may succeed", formatActions(deniedBySCP))
@@ -424,7 +424,7 @@ func (s *simulation) simulate(ctx context.Context, api *iam.Client, in Input, ca
 // contextEntries returns values for the condition keys that policies commonly use: the principal, the region, the resource's
 // tags, the name of a DNS record, and the service that a role is for.
 func (s *simulation) contextEntries(callerARN, service, region string) []iamtypes.ContextEntry {
-	tags := topology.Labels(s.resource)
+	tags := topology.TagsOf(s.resource)
 	entry := func(key string, kind iamtypes.ContextKeyTypeEnum, values ...string) iamtypes.ContextEntry {
 		return iamtypes.ContextEntry{ContextKeyName: &key, ContextKeyType: kind, ContextKeyValues: values}
 	}

@@ -11,11 +11,11 @@ func TestForeignTextStaysTextInMarkdown(t *testing.T) {
 		"a | b", `a \| b`, `a \\| b`, "<img src=x>", "[x](https://evil.example)", `\[x](https://evil.example)`,
 		"@ada", "&#64;ada", "&lt;b>", "acme/clusters#1", "https://evil.example", "``` \n# Title\n", "\r\n> quote",
 	} {
-		got := Prose(foreign)
+		got := EscapeProse(foreign)
 		if strings.ContainsAny(got, "\r\n<`") || regexp.MustCompile(`@\w|#\w|://|&#|&lt;b>`).MatchString(got) {
 			t.Errorf("Prose(%q) = %q", foreign, got)
 		}
-		for _, text := range []string{got, Code(foreign)} {
+		for _, text := range []string{got, EscapeCode(foreign)} {
 			if strings.ContainsAny(text, "\n`") || unescaped(text, '|') {
 				t.Errorf("%q becomes %q", foreign, text)
 			}

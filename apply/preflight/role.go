@@ -21,7 +21,7 @@ func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topolo
 	in.Changes = nil
 	for ref, want := range in.Want.All() {
 		overridden := slices.ContainsFunc(topology.TasksOf(ref.Kind), func(t topology.Task) bool { return overrides.Find(t.Name, ref.Name).Lifecycle != topology.Sync })
-		if overridden || topology.Owner(want) != topology.Owned {
+		if overridden || topology.OwnershipOf(want) != topology.Owned {
 			continue
 		}
 		in.Changes = append(in.Changes, Change{Ref: ref, Want: want}, Change{Ref: ref, Have: want})
@@ -54,7 +54,7 @@ func CheckObjectWrite(ctx context.Context, c awsapi.Clients, url string) (found 
 		switch {
 		case r.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeAllowed:
 		case r.EvalDecision == iamtypes.PolicyEvaluationDecisionTypeExplicitDeny && !uncertain:
-			found.addProblem(topology.Ref{Kind: topology.KindStateStore}, condition.Of(condition.AccessDenied, "actions", action, "how", awsapi.Remedy(action)))
+			found.addProblem(topology.Ref{Kind: topology.KindStateStore}, condition.Of(condition.AccessDenied, "actions", action, "how", awsapi.AccessDeniedRemedy(action)))
 		default:
 			found.addWarning("IAM's simulator does not allow %s on %s; it cannot see the bucket's policy, or the conditions of a real request", action, url)
 		}

@@ -61,14 +61,14 @@ func climbing(master topology.Ref) Rollout {
 		UpgradeStep: &diff.UpgradeStep{Number: 1, Of: 2, Version: "v1.33.13", Next: []string{"v1.34.2"}},
 		Stages: []Stage{{
 			Group: master, Role: topology.ControlPlane, Zones: []string{"us-east-1b"},
-			Instances: []Going{{"i-0b1b2c3d4e5f60718", "us-east-1b", "made from an older template"}},
+			Instances: []OutgoingInstance{{"i-0b1b2c3d4e5f60718", "us-east-1b", "made from an older template"}},
 			Gate:      "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh", Order: "nothing has to change first",
 			Now:     "wait: zone us-east-1c is in progress",
 			Margins: []Margin{{"events", 3, 2, 2, 2, 3}, {"main", 3, 2, 3, 2, 3}},
 			Each:    252, Seconds: 252, Learned: 3, Within: 900,
 		}, {
 			Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}, Role: topology.Worker, Zones: []string{"us-east-1a", "us-east-1b"},
-			Instances: []Going{
+			Instances: []OutgoingInstance{
 				{"i-0a000000000000001", "us-east-1a", "made from an older template"}, {"i-0a000000000000002", "us-east-1a", "marked on its node (kops.k8s.io/needs-update)"},
 				{"i-0b000000000000003", "us-east-1b", "made from an older template"},
 			},

@@ -30,7 +30,7 @@ func checkSecurityGroups(ctx context.Context, c awsapi.Clients, in Input, f *Fin
 	}
 	vpcByGroup := map[string]string{}
 	pages := ec2.NewDescribeSecurityGroupsPaginator(c.EC2, &ec2.DescribeSecurityGroupsInput{Filters: []ec2types.Filter{{Name: aws.String("group-id"), Values: slices.Sorted(maps.Keys(users))}}})
-	groups, err := awsapi.All(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
+	groups, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeSecurityGroupsOutput) []ec2types.SecurityGroup { return p.SecurityGroups })
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ func Summarize(p Plan) Summary {
 	case p.countByEffect()[diff.Forbid] > 0: // no part of such a plan is applied
 		s.Add("Refused", append([]string{"No part of this plan is applied until you fix this:"}, p.listRefusals()...)...)
 		s.Add("Security", p.securityLines()...)
-	case p.anyChange(diff.Change.Restores):
+	case p.anyChange(diff.Change.RestoresEtcd):
 		s.Add("Risk", "⚠ destructive: "+p.Lines[0].reason())
 		s.Add("Replaces", "All control-plane nodes at once, on new etcd volumes; then all workers, drained as usual.")
 		s.Add("Availability", "The API is down for about "+restoreDowntime+". Pods keep running until their worker is replaced, unless the backup does not have them.")
@@ -72,7 +72,7 @@ func (s *Summary) Add(label string, lines ...string) {
 		}
 	}
 	if more := len(row.Lines) - maxRowLines; more > 1 {
-		row.Lines = append(row.Lines[:maxRowLines], printable.More(more)+" below")
+		row.Lines = append(row.Lines[:maxRowLines], printable.AndMore(more)+" below")
 	}
 	if len(row.Lines) > 0 {
 		s.Rows = append(slices.Clip(s.Rows), row)
@@ -99,7 +99,7 @@ func (p Plan) listRefusals() (lines []string) {
 		refs[l.reason()] = append(refs[l.reason()], l.Change.Ref)
 	}
 	for i, reason := range lines {
-		lines[i] = printable.Some(refs[reason], 1, ", ") + ": " + reason
+		lines[i] = printable.JoinFirst(refs[reason], 1, ", ") + ": " + reason
 	}
 	return lines
 }
@@ -141,11 +141,11 @@ func (p Plan) countNodes() (replaced, removed map[topology.Role]int) {
 	replaced = map[topology.Role]int{}
 	removed = map[topology.Role]int{}
 	for _, l := range p.Lines {
-		group, drains := l.Change.Drains()
+		group, drains := l.Change.DrainedGroup()
 		if !drains {
 			continue
 		}
-		n := len(slices.DeleteFunc(slices.Clone(l.Change.Old), func(m diff.OldInstance) bool { return m.Warm() }))
+		n := len(slices.DeleteFunc(slices.Clone(l.Change.Old), func(m diff.OldInstance) bool { return m.IsInWarmPool() }))
 		surplus := 0
 		if l.Change.Effect == diff.Delete {
 			surplus = n
@@ -191,14 +191,14 @@ func (p Plan) replacesLine() string {
 	switch {
 	case p.isOutage() || p.createsCluster():
 		return ""
-	case len(parts) == 0 && p.anyChange(diff.Change.MovesKarpenter):
+	case len(parts) == 0 && p.anyChange(diff.Change.ReplacesKarpenterNodes):
 		return "Karpenter replaces its nodes at its own pace."
 	case len(parts) == 0:
 		return "No nodes."
 	}
 	text := strings.Join(parts, ", then ") + "."
 	if p.Rollout.Seconds > 0 {
-		text += " Takes " + About(p.Rollout.Seconds) + "."
+		text += " Takes " + FormatEstimate(p.Rollout.Seconds) + "."
 	}
 	if step := p.Rollout.UpgradeStep; step != nil {
 		text += " That is " + step.String() + "."
@@ -228,7 +228,7 @@ func (p Plan) deletesLines() (lines []string) {
 			}
 		}
 	}
-	return append(lines, printable.Some(refs, maxRowLines, ", "))
+	return append(lines, printable.JoinFirst(refs, maxRowLines, ", "))
 }
 
 // LowestMargin returns the margin with the fewest spare etcd members during the rollout. It returns false if the rollout
@@ -407,11 +407,11 @@ func (s Summary) writeText(b *strings.Builder, cluster string) {
 // Markdown formats the summary as a heading and a table. The first row is the table's header.
 func (s Summary) Markdown(clusters string) string {
 	b := &strings.Builder{}
-	fmt.Fprintf(b, "### %s: %s\n", Prose(clusters), Prose(s.Headline))
+	fmt.Fprintf(b, "### %s: %s\n", EscapeProse(clusters), EscapeProse(s.Headline))
 	for i, row := range s.Rows {
 		var lines []string
 		for _, line := range row.Lines {
-			lines = append(lines, Prose(printable.Shorten(line, maxLineLength)))
+			lines = append(lines, EscapeProse(printable.Shorten(line, maxLineLength)))
 		}
 		if i == 0 {
 			fmt.Fprintf(b, "\n| %s | %s |\n| :-- | :-- |\n", row.Label, strings.Join(lines, "<br>"))

@@ -28,7 +28,7 @@ func checkZonesAndOfferings(ctx context.Context, c awsapi.Clients, in Input, f *
 	}
 	var zones map[string]ec2types.AvailabilityZone
 	var offered map[offering]bool
-	err := awsapi.Together(
+	err := awsapi.RunConcurrently(
 		func() (err error) { zones, err = describeZones(ctx, c.EC2); return err },
 		func() (err error) { offered, err = describeOfferings(ctx, c.EC2, in, groups); return err },
 	)
@@ -46,7 +46,7 @@ func findNewZoneUsers(in Input) map[string]topology.Ref {
 	users := map[string]topology.Ref{}
 	use := func(c Change, zones ...string) {
 		for _, zone := range zones {
-			if _, taken := users[zone]; !taken && c.isCreate() && topology.Owner(c.Want) == topology.Owned {
+			if _, taken := users[zone]; !taken && c.isCreate() && topology.OwnershipOf(c.Want) == topology.Owned {
 				users[zone] = c.Ref
 			}
 		}
@@ -134,7 +134,7 @@ func describeOfferings(ctx context.Context, api *ec2.Client, in Input, groups []
 		LocationType: ec2types.LocationTypeAvailabilityZone,
 		Filters:      []ec2types.Filter{awsapi.Filter("instance-type", slices.Compact(slices.Sorted(slices.Values(types)))...), awsapi.Filter("location", slices.Compact(slices.Sorted(slices.Values(zones)))...)},
 	})
-	found, err := awsapi.All(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
+	found, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeInstanceTypeOfferingsOutput) []ec2types.InstanceTypeOffering {
 		return p.InstanceTypeOfferings
 	})
 	if err != nil {

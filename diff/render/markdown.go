@@ -45,7 +45,7 @@ func FoldDetails(cluster, details string) string {
 	if details == "" {
 		return ""
 	}
-	return fmt.Sprintf("\n<details><summary>Details of %s</summary>\n%s\n</details>\n", Prose(cluster), details)
+	return fmt.Sprintf("\n<details><summary>Details of %s</summary>\n%s\n</details>\n", EscapeProse(cluster), details)
 }
 
 // Details returns everything but the summary as collapsed Markdown sections. The most important sections come first, because
@@ -108,12 +108,12 @@ func writeDiff(b *strings.Builder, path, have, want string) {
 			continue
 		}
 		if !strings.Contains(value, "\n") {
-			fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.Keep(value))
+			fmt.Fprintf(b, "%s %s: %s\n", sign, printable.Line(path), printable.StripUnprintable(value))
 			continue
 		}
 		fmt.Fprintf(b, "%s %s: |\n", sign, printable.Line(path))
 		for line := range strings.SplitSeq(value, "\n") {
-			fmt.Fprintf(b, "%s   %s\n", sign, printable.Keep(strings.ReplaceAll(line, "\t", "  ")))
+			fmt.Fprintf(b, "%s   %s\n", sign, printable.StripUnprintable(strings.ReplaceAll(line, "\t", "  ")))
 		}
 	}
 }
@@ -124,13 +124,13 @@ func markdownChanges(p Plan) string {
 	}
 	b := &strings.Builder{}
 	for i, l := range p.Lines {
-		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, l.Change.Effect, Code(l.Change.Ref.String()))
+		fmt.Fprintf(b, "%d. %s `%s`\n", i+1, l.Change.Effect, EscapeCode(l.Change.Ref.String()))
 		details := fieldLines(l.Change.Fields)
 		if l.Change.Reason.Code != "" && l.Change.Effect != diff.Delete {
-			details = append(details, Prose(l.reason()))
+			details = append(details, EscapeProse(l.reason()))
 		}
 		if cause := p.FirstPlan.describeCause(l.Change.Ref); cause != "" {
-			details = append(details, Prose(cause))
+			details = append(details, EscapeProse(cause))
 		}
 		if l.Irreversible {
 			details = append(details, "**Cannot be undone:** "+irreversibleNote)
@@ -140,7 +140,7 @@ func markdownChanges(p Plan) string {
 		}
 	}
 	for _, m := range p.Instances {
-		fmt.Fprintf(b, "1. terminate instance %s\n", Prose(formatInstance(m)))
+		fmt.Fprintf(b, "1. terminate instance %s\n", EscapeProse(formatInstance(m)))
 	}
 	return b.String()
 }
@@ -154,14 +154,14 @@ func fieldLines(fields []diff.FieldChange) (lines []string) {
 		switch {
 		case internalField.MatchString(f.Path):
 		case f.Have == "" && f.Want == "": // "and 3 more"
-			lines = append(lines, Prose(f.Path))
+			lines = append(lines, EscapeProse(f.Path))
 		case strings.HasPrefix(f.Have, diff.OpaqueUserData):
 			lines = append(lines, "`userData` changes")
 		default:
-			lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", Code(f.Path), Code(have), Code(want)))
+			lines = append(lines, fmt.Sprintf("`%s`: `%s` → `%s`", EscapeCode(f.Path), EscapeCode(have), EscapeCode(want)))
 		}
 		if f.CutsAccess() {
-			lines = append(lines, "**Destructive:** "+Prose(f.Reason.String()))
+			lines = append(lines, "**Destructive:** "+EscapeProse(f.Reason.String()))
 		}
 	}
 	return lines
@@ -173,24 +173,24 @@ func markdownNotes(p Plan) string {
 	notes := p.firstPlanText()
 	for _, r := range p.Confirmations {
 		if !r.Confirmed {
-			notes = append(notes, "To "+Prose(r.Effect)+", commit this under metadata.annotations of the Cluster: `"+Code(r.Line())+"`")
+			notes = append(notes, "To "+EscapeProse(r.Effect)+", commit this under metadata.annotations of the Cluster: `"+EscapeCode(r.Line())+"`")
 		}
 	}
 	for _, sentence := range p.listDrift() {
-		notes = append(notes, driftHeading+": `"+Code(sentence)+"`")
+		notes = append(notes, driftHeading+": `"+EscapeCode(sentence)+"`")
 	}
 	if all := append(p.listBlockers(), p.allWarnings()...); len(all) > maxRowLines {
 		for _, text := range all {
-			if !slices.Contains(notes, Prose(text)) {
-				notes = append(notes, Prose(text))
+			if !slices.Contains(notes, EscapeProse(text)) {
+				notes = append(notes, EscapeProse(text))
 			}
 		}
 	}
 	for _, k := range p.Kept {
-		notes = append(notes, fmt.Sprintf("`%s` stays: %s", Code(k.Ref.String()), Prose(k.Reason)))
+		notes = append(notes, fmt.Sprintf("`%s` stays: %s", EscapeCode(k.Ref.String()), EscapeProse(k.Reason)))
 	}
 	for _, u := range p.Unmanaged {
-		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", Code(u.String())))
+		notes = append(notes, fmt.Sprintf("Unmanaged (not in the manifests, and kept): `%s`", EscapeCode(u.String())))
 	}
 	var texts []string
 	refs := map[string][]string{}
@@ -198,13 +198,13 @@ func markdownNotes(p Plan) string {
 		if refs[n.Text] == nil {
 			texts = append(texts, n.Text)
 		}
-		refs[n.Text] = append(refs[n.Text], "`"+Code(n.Ref.String())+"`")
+		refs[n.Text] = append(refs[n.Text], "`"+EscapeCode(n.Ref.String())+"`")
 	}
 	for _, text := range texts {
-		notes = append(notes, printable.Some(refs[text], maxRowLines, ", ")+": "+Prose(text))
+		notes = append(notes, printable.JoinFirst(refs[text], maxRowLines, ", ")+": "+EscapeProse(text))
 	}
 	for _, l := range p.leftoversWithAge() {
-		notes = append(notes, Prose(l.String()))
+		notes = append(notes, EscapeProse(l.String()))
 	}
 	if len(notes) == 0 {
 		return ""
@@ -218,12 +218,12 @@ func markdownNotes(p Plan) string {
 var proseEscapes = strings.NewReplacer(`\`, `\\`, "*", `\*`, "~", `\~`, "$", `\$`, "|", `\|`, "\n", " ", "\r", " ", "&", "&amp;", "<", "&lt;", "[", `\[`,
 	"@", "@\u200b", "#", "#\u200b", "://", ":\u200b//", "`", "'")
 
-// Prose escapes text for use in a line of Markdown, including a table cell.
-func Prose(text string) string { return proseEscapes.Replace(printable.Line(text)) }
+// EscapeProse escapes text for use in a line of Markdown, including a table cell.
+func EscapeProse(text string) string { return proseEscapes.Replace(printable.Line(text)) }
 
 // codeEscapes escapes pipes. It also separates a backslash from a pipe that follows it, because that pair would end the table
 // cell.
 var codeEscapes = strings.NewReplacer(`\|`, `\ \|`, "|", `\|`, "\n", " ", "\r", " ", "`", "'")
 
-// Code escapes text for use inside a Markdown code span, including one in a table cell.
-func Code(text string) string { return codeEscapes.Replace(printable.Keep(text)) }
+// EscapeCode escapes text for use inside a Markdown code span, including one in a table cell.
+func EscapeCode(text string) string { return codeEscapes.Replace(printable.StripUnprintable(text)) }

@@ -92,7 +92,7 @@ func splitOnDemandAndSpot(up scaleUp) (onDemand, spot int) {
 	if up.group.Mixed.IsZero() && up.template.Spot.MaxPrice != "" {
 		return 0, up.count
 	}
-	onDemand = up.group.Mixed.OnDemand(up.count)
+	onDemand = up.group.Mixed.OnDemandCount(up.count)
 	return onDemand, up.count - onDemand
 }
 

@@ -44,7 +44,7 @@ type Input struct {
 }
 
 // A Finding is a problem that an author or operator must fix before the plan can be applied.
-type Finding = actual.Lack
+type Finding = actual.UnmetPrerequisite
 
 // Findings are the results of a preflight.
 type Findings struct {
@@ -109,7 +109,7 @@ func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
 
 // checkConcurrently calls run for all items concurrently, and appends their findings to f in the order of the items.
 func checkConcurrently[T any](ctx context.Context, items []T, f *Findings, run func(context.Context, T, *Findings) error) error {
-	results, err := awsapi.Each(ctx, items, func(ctx context.Context, item T) (*Findings, error) {
+	results, err := awsapi.MapConcurrently(ctx, items, func(ctx context.Context, item T) (*Findings, error) {
 		var itemFindings Findings
 		return &itemFindings, run(ctx, item, &itemFindings)
 	})

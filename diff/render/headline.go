@@ -34,7 +34,7 @@ func (p Plan) Headline() string {
 		return "no changes"
 	case p.DeletesCluster:
 		return "delete the cluster"
-	case p.anyChange(diff.Change.Restores):
+	case p.anyChange(diff.Change.RestoresEtcd):
 		return "restore etcd from " + p.Lines[0].Change.Fields[0].Want
 	case p.anyChange(diff.Change.Stops):
 		return "stop the cluster"
@@ -50,7 +50,7 @@ func (p Plan) Headline() string {
 	if len(phrases) == 0 {
 		phrases = p.resourcePhrases()
 	}
-	return printable.Line(cmp.Or(printable.Some(phrases, maxPhrases, "; "), "the manifests cannot be applied"))
+	return printable.Line(cmp.Or(printable.JoinFirst(phrases, maxPhrases, "; "), "the manifests cannot be applied"))
 }
 
 func (p Plan) anyChange(matches func(diff.Change) bool) bool {
@@ -76,12 +76,12 @@ func startsControlPlane(c diff.Change) bool {
 // createsCluster reports whether the plan creates etcd volumes and control-plane groups, and changes no existing ones. Adding a
 // control-plane node does not count, because that changes the tags of the existing etcd volumes.
 func (p Plan) createsCluster() bool {
-	if p.anyChange(func(c diff.Change) bool { return diff.CarriesMember(c.Have) }) {
+	if p.anyChange(func(c diff.Change) bool { return diff.HostsEtcdMember(c.Have) }) {
 		return false
 	}
 	createsMemberResource := func(kind topology.Kind) bool {
 		return p.anyChange(func(c diff.Change) bool {
-			return c.Effect == diff.Create && c.Ref.Kind == kind && diff.CarriesMember(c.Want)
+			return c.Effect == diff.Create && c.Ref.Kind == kind && diff.HostsEtcdMember(c.Want)
 		})
 	}
 	return createsMemberResource(topology.KindVolume) && createsMemberResource(topology.KindAutoScalingGroup)

@@ -60,7 +60,7 @@ func checkArchitectures(in Input, g topology.AutoScalingGroup, f *Findings) {
 		return
 	}
 	for _, name := range instanceTypesOf(g, template) {
-		if t, known := instancetype.Find(name); known && !t.Runs(architecture) {
+		if t, known := instancetype.Find(name); known && !t.SupportsArchitecture(architecture) {
 			f.addProblem(g.Ref(), condition.Of(condition.ArchitectureDiffers, "image", template.Image, "architecture", architecture, "type", name, "other", strings.Join(t.Architectures, " or ")))
 		}
 	}

@@ -75,18 +75,18 @@ func (l launch) dryRun(ctx context.Context, api *ec2.Client, in Input, f *Findin
 		return err
 	}
 	_, err = api.RunInstances(ctx, request, func(o *ec2.Options) { o.Retryer = noCapacityRetryer{o.Retryer} })
-	action, denied := awsapi.Denied(err)
+	action, denied := awsapi.DeniedAction(err)
 	changesSubnetIPv6 := slices.ContainsFunc(in.Changes, func(c Change) bool { return c.Ref == l.group.Subnets[0] && c.touches("ipv6CIDR") })
 	switch {
-	case awsapi.DeniedByOrganizations(err):
+	case awsapi.IsDeniedByOrganizations(err):
 		f.addWarning("a service control policy denied %s in a dry run for an instance of %s; Auto Scaling may refuse its template", action, l.group.Name)
-	case err == nil, awsapi.DryRunPassed(err):
+	case err == nil, awsapi.IsDryRunSuccess(err):
 	case denied && in.ReadOnly: // another role applies the plan
 	case !subnetExists && !denied && isClientError(err): // EC2 got past the permission check, and rejected the placeholder
 	case denied && strings.Contains(err.Error(), placeholderSubnetID): // the real subnet may be allowed
 	case denied:
 		f.addProblem(l.template.Ref(), condition.Of(condition.PermissionMissing,
-			"action", action, "changes", "a dry run for an instance of "+l.group.Name+" needs", "how", awsapi.Remedy(action)))
+			"action", action, "changes", "a dry run for an instance of "+l.group.Name+" needs", "how", awsapi.AccessDeniedRemedy(action)))
 	case !isClientError(err) && !lacksCapacity(err):
 		return err
 	case isReportedByOtherCheck(err), isPropagationDelay(err):
@@ -114,7 +114,7 @@ func isClientError(err error) bool {
 	if !ok || api.ErrorFault() == smithy.FaultServer {
 		return false
 	}
-	return !awsapi.Throttled(err) && !awsapi.BadCredentials(err)
+	return !awsapi.IsThrottled(err) && !awsapi.IsCredentialsError(err)
 }
 
 // isReportedByOtherCheck reports whether another preflight check finds the same problem, and reports it with a remedy.
@@ -127,7 +127,7 @@ func isReportedByOtherCheck(err error) bool {
 // isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that discovery
 // has found.
 func isPropagationDelay(err error) bool {
-	return awsapi.Propagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
+	return awsapi.IsIAMPropagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
 }
 
 // isTemplateError reports whether only a change to the launch template can fix the error. Other errors, such as an exhausted

@@ -31,7 +31,7 @@ func checkIssuer(ctx context.Context, c awsapi.Clients, in Input, f *Findings) e
 			return err
 		}
 		inBucketRegion := func(o *s3.Options) { o.Region = region }
-		if public, err := awsapi.PublicPolicy(c.S3.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, inBucketRegion)); public || err != nil {
+		if public, err := awsapi.IsPolicyPublic(c.S3.GetBucketPolicyStatus(ctx, &s3.GetBucketPolicyStatusInput{Bucket: &bucket}, inBucketRegion)); public || err != nil {
 			return err
 		}
 		owner, err := c.S3.GetBucketOwnershipControls(ctx, &s3.GetBucketOwnershipControlsInput{Bucket: &bucket}, inBucketRegion)

@@ -39,7 +39,7 @@ func checkCertificates(ctx context.Context, c awsapi.Clients, in Input, f *Findi
 	return checkConcurrently(ctx, slices.Sorted(maps.Keys(users)), f, func(ctx context.Context, arn string, f *Findings) error {
 		out, err := c.ACM.DescribeCertificate(ctx, &acm.DescribeCertificateInput{CertificateArn: &arn})
 		switch {
-		case awsapi.NotFound(err):
+		case awsapi.IsNotFound(err):
 			f.addProblem(users[arn], condition.Of(condition.ReferenceNotFound,
 				"kind", "certificate", "id", arn, "where", in.Region, "field", "spec.api.loadBalancer.sslCertificate"))
 		case err != nil:

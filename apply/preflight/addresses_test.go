@@ -27,7 +27,7 @@ func creating(t *testing.T, facts actual.Facts, resources ...topology.Resource) 
 	}
 	in := Input{Region: "us-east-1", Want: want, Have: actual.State{Facts: facts}}
 	for ref, r := range want.All() {
-		if topology.Owner(r) == topology.Owned {
+		if topology.OwnershipOf(r) == topology.Owned {
 			in.Changes = append(in.Changes, Change{Ref: ref, Want: r})
 		}
 	}

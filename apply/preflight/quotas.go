@@ -53,7 +53,7 @@ func checkQuotas(ctx context.Context, c awsapi.Clients, in Input, f *Findings) e
 
 func (d demand) checkLimit(ctx context.Context, api *servicequotas.Client, region string, f *Findings) error {
 	var limit, used int
-	err := awsapi.Together(
+	err := awsapi.RunConcurrently(
 		func() (err error) { limit, err = getQuotaLimit(ctx, api, d.quota); return err },
 		func() (err error) { used, err = d.used(); return err },
 	)
@@ -89,7 +89,7 @@ func networkDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 	addresses := demand{quota: elasticIPQuota, used: func() (int, error) { return countElasticIPs(ctx, c.EC2) }}
 	balancers := demand{quota: loadBalancerQuota, used: func() (int, error) { return in.Have.Facts.NetworkLoadBalancers, nil }}
 	for _, change := range in.Changes {
-		if !change.isCreate() || topology.Owner(change.Want) != topology.Owned {
+		if !change.isCreate() || topology.OwnershipOf(change.Want) != topology.Owned {
 			continue
 		}
 		switch change.Want.(type) {
@@ -106,7 +106,7 @@ func networkDemands(ctx context.Context, c awsapi.Clients, in Input) []demand {
 
 func countVPCs(ctx context.Context, api *ec2.Client) (int, error) {
 	pages := ec2.NewDescribeVpcsPaginator(api, &ec2.DescribeVpcsInput{MaxResults: aws.Int32(1000)})
-	vpcs, err := awsapi.All(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
+	vpcs, err := awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeVpcsOutput) []ec2types.Vpc { return p.Vpcs })
 	return len(vpcs), err
 }
 

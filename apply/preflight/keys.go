@@ -38,7 +38,7 @@ func checkKeys(ctx context.Context, c awsapi.Clients, in Input, f *Findings) err
 	return checkConcurrently(ctx, keys, f, func(ctx context.Context, key string, f *Findings) error {
 		out, err := c.KMS.DescribeKey(ctx, &kms.DescribeKeyInput{KeyId: &key})
 		switch {
-		case awsapi.NotFound(err):
+		case awsapi.IsNotFound(err):
 			f.addProblem(users[key], condition.Of(condition.ReferenceNotFound, "kind", "KMS key", "id", key, "where", in.Region, "field", "the key"))
 		case err != nil:
 			return err

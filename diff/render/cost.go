@@ -143,13 +143,13 @@ func markdownCost(p Plan) string {
 		now := formatPrice(p.Cost, r.Now)
 		after := formatPrice(p.Cost, r.After)
 		if r.Known() && now != after {
-			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", Prose(now), Prose(after), Code(formatCostOwner(r.Ref)), Prose(r.What))
+			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", EscapeProse(now), EscapeProse(after), EscapeCode(formatCostOwner(r.Ref)), EscapeProse(r.What))
 		}
 	}
 	if b.Len() == 0 {
 		return ""
 	}
-	return "\n| now | after | resource | cost a month of |\n| ---: | ---: | --- | --- |\n" + b.String() + "\n" + Prose(p.costLine()) + "\n"
+	return "\n| now | after | resource | cost a month of |\n| ---: | ---: | --- | --- |\n" + b.String() + "\n" + EscapeProse(p.costLine()) + "\n"
 }
 
 type jsonCost struct {

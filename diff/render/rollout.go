@@ -33,7 +33,7 @@ type Stage struct {
 	Role  topology.Role `json:"role"`
 	Zones []string      `json:"zones"`
 	// Instances lists the instances to replace, sorted by zone and ID.
-	Instances []Going `json:"instances"`
+	Instances []OutgoingInstance `json:"instances"`
 	// Warm counts the old instances in the group's warm pool. They are all replaced at once.
 	Warm int `json:"warm,omitempty"`
 	// Order explains the group's position in the rollout.
@@ -59,8 +59,8 @@ type Stage struct {
 // GateOpen is the value of [Stage.Now] if the instance could be replaced right now.
 const GateOpen = "it may go"
 
-// Going is an instance that is to be replaced.
-type Going struct {
+// OutgoingInstance is an instance that is to be replaced.
+type OutgoingInstance struct {
 	ID   string `json:"id"`
 	Zone string `json:"zone"`
 	// Why is the reason for the replacement, worded to follow "it was".
@@ -118,7 +118,7 @@ func (r Rollout) title() string {
 	for _, s := range r.Stages {
 		instances += len(s.Instances)
 	}
-	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), About(r.Seconds))
+	return fmt.Sprintf("Rollout of %s in %s, %s", printable.Count(instances, "instance"), printable.Count(len(r.Stages), "stage"), FormatEstimate(r.Seconds))
 }
 
 // describeDuration returns the expected duration of the stage, the basis of that estimate, and the readiness timeout.
@@ -130,15 +130,15 @@ func (s Stage) describeDuration() string {
 	if s.Learned > 0 {
 		basis = "as " + printable.Count(s.Learned, "instance") + " of this role took"
 	}
-	text := About(s.Seconds)
+	text := FormatEstimate(s.Seconds)
 	if len(s.Instances) > 1 {
-		text += ", " + About(s.Each) + " each"
+		text += ", " + FormatEstimate(s.Each) + " each"
 	}
 	return text + " (" + basis + "); halts if one is not ready within " + printable.Duration(time.Duration(s.Within)*time.Second)
 }
 
-// About formats an estimated number of seconds as "about" and a duration, rounded up to whole minutes.
-func About(seconds int) string {
+// FormatEstimate formats an estimated number of seconds as "about" and a duration, rounded up to whole minutes.
+func FormatEstimate(seconds int) string {
 	return "about " + printable.Duration(time.Duration((seconds+59)/60)*time.Minute)
 }
 
@@ -153,7 +153,7 @@ func (s Stage) instanceLines() []string {
 	}
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
-		lines = append(lines, printable.Some(ids[why], maxListedInstances, ", ")+": "+why)
+		lines = append(lines, printable.JoinFirst(ids[why], maxListedInstances, ", ")+": "+why)
 	}
 	if s.Warm > 0 {
 		lines = append(lines, printable.Count(s.Warm, "instance")+" of the warm pool: at once")
@@ -201,20 +201,20 @@ func writeRollout(b *strings.Builder, r Rollout) {
 func markdownRollout(r Rollout) string {
 	b := &strings.Builder{}
 	if r.UpgradeStep != nil {
-		fmt.Fprintf(b, "**%s**\n\n", Prose(r.UpgradeStep.String()))
+		fmt.Fprintf(b, "**%s**\n\n", EscapeProse(r.UpgradeStep.String()))
 	}
 	for i, s := range r.Stages {
-		facts := []string{printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance") + " in " + strings.Join(s.Zones, ", "), About(s.Seconds)}
+		facts := []string{printable.Count(len(s.Instances)+s.Warm, string(s.Role)+" instance") + " in " + strings.Join(s.Zones, ", "), FormatEstimate(s.Seconds)}
 		if margin, has := (Rollout{Stages: []Stage{s}}).LowestMargin(); has {
 			facts = append(facts, fmt.Sprintf("etcd at %d of %d members", margin.During, margin.Voters))
 		}
 		if s.Pace != nil && len(s.Instances) > 0 {
 			facts = append(facts, s.Pace.String())
 		}
-		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, Code(s.Group.Name), Prose(strings.Join(facts, "; ")))
+		fmt.Fprintf(b, "%d. `%s`: %s\n", i+1, EscapeCode(s.Group.Name), EscapeProse(strings.Join(facts, "; ")))
 	}
 	return b.String()
 }
 
-// Seconds rounds a duration to whole seconds.
-func Seconds(d time.Duration) int { return int(d.Round(time.Second) / time.Second) }
+// RoundToSeconds rounds a duration to whole seconds.
+func RoundToSeconds(d time.Duration) int { return int(d.Round(time.Second) / time.Second) }
