@@ -60,7 +60,7 @@ func (m *commenter) postPlans(ctx context.Context, plans []render.Plan, problems
 	_ = render.Markdown(&body, plans...) // writing to a strings.Builder cannot fail
 	target, err := host.Open(m.host)
 	if err == nil {
-		err = target.Keep(ctx, m.number, host.StickyComment{Name: "ci-plan", Body: body.String()})
+		err = target.UpsertComment(ctx, m.number, host.StickyComment{Name: "ci-plan", Body: body.String()})
 	}
 	if err != nil {
 		return fmt.Errorf("post the plan: %w", err)
