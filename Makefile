@@ -12,10 +12,10 @@ LINTER := bin/tools/golangci-lint
 IMAGE := dist/image
 MACHINES := bin/machines
 
-# The compiler and the tests collect their garbage less often. A build takes a sixth less time, and up to 2 GB for a package.
+# Run the garbage collector of the compiler and the tests less often. Builds take a sixth less time, but up to 2 GB for a package.
 export GOGC ?= 400
 
-# hack/install-deps.sh puts programs here that the host lacks.
+# hack/install-deps.sh installs missing programs here.
 export PATH := $(CURDIR)/bin/deps/bin:$(PATH)
 
 # $(call with,REGEXP) lists the packages whose test files match, so that no list of packages needs to be maintained.
@@ -31,14 +31,14 @@ help: ## List the targets
 build: bin/quorate ## Build bin/quorate, bin/kops/kops (the default kops) and bin/quorate-sim (simulator and demo)
 
 .PHONY: bin/quorate
-bin/quorate: $(KOPS) # go knows what changed
+bin/quorate: $(KOPS) # always runs; go build skips what is up to date
 	hack/build.sh
 
 $(KOPS): hack/tools/kops/go.mod hack/tools/kops/go.sum
 	@echo "building kops; with an empty build cache this takes about 10 minutes on 2 cores"
 	hack/build-kops.sh $@
 
-# Any other version, such as bin/kops-1.35.1. quorate finds it there.
+# Builds any other version of kops, such as bin/kops-1.35.1, where quorate finds it.
 bin/kops-%:
 	hack/build-kops.sh $@ $*
 
@@ -65,7 +65,7 @@ soak: ## Run long tests by name, as in ONLY='chaos mutants'; without ONLY, list 
 	@hack/test.sh soak $(ONLY)
 
 .PHONY: lint
-lint: export GOGC := 100# at 400 they would take 12 GB
+lint: export GOGC := 100# at 400 the linters would need 12 GB
 # Findings are cached with absolute paths, so checkouts must not share them.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/tools/lint-cache$(CURDIR)
 lint: $(LINTER) ## Run the linters in .golangci.yml
@@ -99,7 +99,7 @@ golden: ## Rewrite golden files and generated documentation
 	go test $(call with,'flag\.Bool."update"') -update
 	git diff --stat
 
-# AWS is where the SDK's environment says, with credentials that may describe instance types.
+# Uses the AWS SDK's environment. The credentials must allow describing regions, instance types and their offerings.
 .PHONY: instance-types
 instance-types: ## Update the bundled list of instance types from AWS
 	go run ./hack/instancetypes > desired/instancetype/types.csv.new
@@ -114,7 +114,7 @@ prices: ## Update the bundled list prices from AWS; REGIONS="us-east-1 eu-centra
 	go run ./hack/prices $(REGIONS)
 	git diff --stat internal/prices
 
-# Node and npm are needed for this alone.
+# This target needs Node.js and npm.
 .PHONY: site
 site: docs/node_modules ## Build the documentation site in dist/site; BASE=/path/ if it is served below one
 	npm --prefix docs run site
@@ -130,7 +130,7 @@ pictures: bin/gitea/gitea ## Take the screenshots of the UI again; with QUORATE_
 
 ##@ Release
 
-# Each program is built once for each platform. The image, the archives, the packages and the SBOMs all take these files.
+# Each program is built once for each platform. The image, the archives, the packages and the SBOMs all use these files.
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 LINUX := $(filter linux/%,$(PLATFORMS))
 PROGRAMS := $(PLATFORMS:%=dist/programs/%)
@@ -142,14 +142,14 @@ $(PROGRAMS): dist/programs/%:
 	go build -trimpath -buildvcs=false -ldflags '-s -w -buildid= -X main.version=$(VERSION)' -o $@/ ./cmd/quorate $(if $(filter linux,$(*D)),./sim/cmd/quorate-sim); \
 	go build -C hack/tools/kops -trimpath -buildvcs=false -ldflags '-s -w -buildid=' -o $(CURDIR)/$@/kops k8s.io/kops/cmd/kops
 
-# The image is of the commit: its time is on every file, so that the same commit makes the same digest.
+# Every file in the image gets the commit's timestamp, so that the same commit always gives the same digest.
 .PHONY: image
 image: $(LINUX:%=dist/programs/%) ## Make the container image in dist/image, for the Linux ones of PLATFORMS; PUSH=registry/name:tag sends it there
 	go run -C hack/image ./build -programs $(CURDIR)/dist/programs -platforms '$(LINUX)' -out $(CURDIR)/$(IMAGE) -version '$(VERSION)' \
 		-revision "$$(git rev-parse HEAD 2>/dev/null)" -created "$${SOURCE_DATE_EPOCH:-$$(git log -1 --format=%ct 2>/dev/null || echo 0)}" \
 		$(if $(PUSH),-push '$(PUSH)')
 
-# What packs a release, in a module of its own.
+# nfpm builds the Linux packages of a release. It is pinned in a separate module.
 bin/release/nfpm: hack/tools/nfpm/go.mod hack/tools/nfpm/go.sum
 	go build -C hack/tools/nfpm -ldflags '-s -w' -o $(CURDIR)/bin/release/ tool
 	touch $@

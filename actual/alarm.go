@@ -23,7 +23,7 @@ type alarmResponses struct {
 // creates for scaling policies. The call is skipped unless a group has [topology.TagAlarms] or the cluster is being deleted, in
 // which case its groups may already be gone.
 func observeAlarms(ctx context.Context, o *observation) error {
-	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.Ends {
+	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.DeletesCluster {
 		return nil
 	}
 	pages := cloudwatch.NewDescribeAlarmsPaginator(o.clients.CloudWatch, &cloudwatch.DescribeAlarmsInput{

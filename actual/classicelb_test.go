@@ -50,7 +50,7 @@ func (w *world) classicELB(name, subnet, group string, tags topology.Tags) strin
 }
 
 func wantingClassic(s *actual.Scope) {
-	s.Named = append(s.Named, topology.Ref{Kind: topology.KindClassicELB, Name: "api." + cluster})
+	s.NamedInManifest = append(s.NamedInManifest, topology.Ref{Kind: topology.KindClassicELB, Name: "api." + cluster})
 }
 
 func TestAWantedClassicLoadBalancerIsSeenAsItIs(t *testing.T) {

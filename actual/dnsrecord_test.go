@@ -84,11 +84,11 @@ func TestTheZoneIsTheLongestOfTheRightKind(t *testing.T) {
 			}
 			state := w.observe(inZone(c.wanted))
 			got := state.Bindings[topology.HostedZoneRef(cluster)]
-			if c.want >= 0 && (got != ids[c.want] || len(state.Lacking) > 0) {
-				t.Errorf("the zone is %q of %q, lacking %v", got, ids, state.Lacking)
+			if c.want >= 0 && (got != ids[c.want] || len(state.UnmetPrerequisites) > 0) {
+				t.Errorf("the zone is %q of %q, lacking %v", got, ids, state.UnmetPrerequisites)
 			}
-			if c.want < 0 && (got != "" || len(state.Lacking) != 1 || !strings.Contains(state.Lacking[0].Reason.String(), c.lack)) {
-				t.Errorf("the zone is %q, lacking %v, want %q", got, state.Lacking, c.lack)
+			if c.want < 0 && (got != "" || len(state.UnmetPrerequisites) != 1 || !strings.Contains(state.UnmetPrerequisites[0].Reason.String(), c.lack)) {
+				t.Errorf("the zone is %q, lacking %v, want %q", got, state.UnmetPrerequisites, c.lack)
 			}
 		})
 	}
@@ -116,11 +116,11 @@ func TestZonesAreFoundBehindAFullPage(t *testing.T) {
 func TestAZoneGivenByItsIDHasToBeOfTheRightKind(t *testing.T) {
 	w := simulator(t)
 	id := w.zone("example.com", "")
-	if got := w.observe(inZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.Lacking) > 0 {
-		t.Errorf("got %v, lacking %v", got.Bindings, got.Lacking)
+	if got := w.observe(inZone(topology.HostedZone{Name: id})); got.Bindings[topology.HostedZoneRef(cluster)] != id || len(got.UnmetPrerequisites) > 0 {
+		t.Errorf("got %v, lacking %v", got.Bindings, got.UnmetPrerequisites)
 	}
-	if got := w.observe(inZone(topology.HostedZone{Name: id, Private: true})); len(got.Lacking) != 1 || !strings.Contains(got.Lacking[0].Reason.String(), "is not private") {
-		t.Errorf("lacking %v", got.Lacking)
+	if got := w.observe(inZone(topology.HostedZone{Name: id, Private: true})); len(got.UnmetPrerequisites) != 1 || !strings.Contains(got.UnmetPrerequisites[0].Reason.String(), "is not private") {
+		t.Errorf("lacking %v", got.UnmetPrerequisites)
 	}
 }
 
@@ -159,7 +159,7 @@ func TestRecordsAreTheClustersByNameOrByTarget(t *testing.T) {
 		t.Errorf("records %q, want %q", got, want)
 	}
 	var lacking []string
-	for _, l := range state.Lacking {
+	for _, l := range state.UnmetPrerequisites {
 		lacking = append(lacking, l.Ref.Name+" "+l.Reason.String())
 	}
 	slices.Sort(lacking)

@@ -79,7 +79,7 @@ type AMI struct {
 	Exists bool
 	// Name is the AMI's name in EC2.
 	Name string
-	// Image is the name that the topology uses for this AMI in a launch template whose entry in [Scope.Spelled] resolves to a
+	// Image is the name that the topology uses for this AMI in a launch template whose entry in [Scope.ImageByTemplate] resolves to a
 	// different AMI.
 	Image string
 }
@@ -175,7 +175,7 @@ func convertImages(o *observation) {
 // names for the same AMI, so the name of the given launch template is tried first.
 func (o *observation) imageName(template, ami string) string {
 	names := slices.Sorted(maps.Keys(o.images.byName))
-	if preferred, ok := o.scope.Spelled[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; ok {
+	if preferred, ok := o.scope.ImageByTemplate[topology.Ref{Kind: topology.KindLaunchTemplate, Name: template}]; ok {
 		names = append([]string{preferred}, names...)
 	}
 	for _, name := range names {

@@ -155,7 +155,7 @@ func TestInventoryFindsDriftAsDocumented(t *testing.T) {
 	a.settle()
 	balancer, targets, vpc := a.findID(topology.KindLoadBalancer), a.findID(topology.KindTargetGroup), a.findID(topology.KindVPC)
 	role, rule, alarm := aws.String("nodes."+cluster), aws.String(cluster+"-ASGLifecycle"), topology.AlarmPrefix(cluster)+"instances-lost/a"
-	a.scope.Named = []topology.Ref{
+	a.scope.NamedInManifest = []topology.Ref{
 		{Kind: topology.KindIAMRole, Name: *role}, {Kind: topology.KindInstanceProfile, Name: *role}, {Kind: topology.KindEgressOnlyGateway, Name: cluster},
 	}
 	a.checkDrift([]driftCase{
@@ -352,7 +352,7 @@ func TestInventoryFindsDriftInAnOIDCProvider(t *testing.T) {
 		t.Run(path, func(t *testing.T) {
 			a, issuer := newAccount(t), "https://issuer.example.com/"+path
 			arn := a.oidcProvider(issuer, base(cluster))
-			a.scope.Named = []topology.Ref{topology.OIDCProviderRef(issuer)}
+			a.scope.NamedInManifest = []topology.Ref{topology.OIDCProviderRef(issuer)}
 			a.checkDrift([]driftCase{
 				{"an audience", hourly("GetOpenIDConnectProvider"), func() {
 					a.require(a.IAM.AddClientIDToOpenIDConnectProvider(t.Context(), &iam.AddClientIDToOpenIDConnectProviderInput{OpenIDConnectProviderArn: &arn, ClientID: aws.String("by-hand")}))

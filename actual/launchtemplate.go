@@ -35,7 +35,7 @@ type templateVersion struct {
 func observeLaunchTemplates(ctx context.Context, o *observation) (err error) {
 	pages := ec2.NewDescribeLaunchTemplatesPaginator(o.clients.EC2, &ec2.DescribeLaunchTemplatesInput{Filters: o.ownershipFilters(), MaxResults: page200})
 	o.launchTemplates.found, err = awsapi.CollectPages(ctx, pages, func(p *ec2.DescribeLaunchTemplatesOutput) []ec2types.LaunchTemplate { return p.LaunchTemplates })
-	if !o.scope.Ends { // Karpenter manages its own templates, which have the cluster's tags
+	if !o.scope.DeletesCluster { // Karpenter manages its own templates, which have the cluster's tags
 		o.launchTemplates.found = slices.DeleteFunc(o.launchTemplates.found, func(t ec2types.LaunchTemplate) bool {
 			return strings.HasPrefix(aws.ToString(t.LaunchTemplateName), "karpenter.k8s.aws/")
 		})

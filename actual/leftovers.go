@@ -40,7 +40,7 @@ const (
 // observeLeftovers reads the cluster's snapshots, and the network interfaces and security groups that could block the deletion
 // of its VPCs. It does nothing unless the cluster is being deleted.
 func observeLeftovers(ctx context.Context, o *observation) error {
-	if !o.scope.Ends {
+	if !o.scope.DeletesCluster {
 		return nil
 	}
 	var err error
@@ -74,7 +74,7 @@ func (o *observation) vpcIDs() []string {
 }
 
 func convertLeftovers(o *observation) {
-	if !o.scope.Ends {
+	if !o.scope.DeletesCluster {
 		return
 	}
 	o.addLeftoverVolumes()
@@ -97,7 +97,7 @@ func (o *observation) addBlockingLeftover(c candidate, reason string) {
 	isSame := func(l Leftover) bool { return l.Kind == c.kind && l.ID == c.id }
 	o.leftovers = slices.DeleteFunc(o.leftovers, isSame)
 	o.addLeftover(c, reason)
-	o.leftovers[len(o.leftovers)-1].InTheWay = true
+	o.leftovers[len(o.leftovers)-1].BlocksDeletion = true
 }
 
 // addLeftoverVolumes reports the volumes of PersistentVolumeClaims, and volumes that outlived their instance. They contain user

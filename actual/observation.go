@@ -125,10 +125,10 @@ func (o *observation) refByName(kind topology.Kind, name string) topology.Ref {
 	return topology.Given(name)
 }
 
-// wantedNames returns the names of one kind in [Scope.Named].
+// wantedNames returns the names of one kind in [Scope.NamedInManifest].
 func (o *observation) wantedNames(kind topology.Kind) []string {
 	var names []string
-	for _, ref := range o.scope.Named {
+	for _, ref := range o.scope.NamedInManifest {
 		if ref.Kind == kind {
 			names = append(names, ref.Name)
 		}

@@ -26,27 +26,27 @@ type Scope struct {
 	// Shared are the existing resources that the manifest refers to by ID. Each Name is the AWS ID: the name for key pairs and
 	// instance profiles, the ARN for target groups, and the VPC ID for an internet gateway.
 	Shared []topology.Ref
-	// Named are the desired resources that are only read, or only recognized as the cluster's, if the manifest names them: IAM
-	// roles, instance profiles, OIDC providers, Classic load balancers, additional VPC CIDR blocks and egress-only internet
-	// gateways.
-	Named []topology.Ref
+	// NamedInManifest are the desired resources that are only read, or only recognized as the cluster's, if the manifest names
+	// them: IAM roles, instance profiles, OIDC providers, Classic load balancers, additional VPC CIDR blocks and egress-only
+	// internet gateways.
+	NamedInManifest []topology.Ref
 	// Images are the names or AMI ids that the manifest uses for instance images.
 	Images []string
-	// Spelled maps each launch template to the entry of Images that it uses.
-	Spelled map[topology.Ref]string
+	// ImageByTemplate maps each launch template to the entry of Images that it uses.
+	ImageByTemplate map[topology.Ref]string
 	// InstanceTypes are the names of the instance types to describe.
 	InstanceTypes []string
-	// WrittenIPv6 are the subnets for which the manifest has a literal IPv6 CIDR, rather than the "/64#K" notation.
-	WrittenIPv6 []topology.Ref
+	// LiteralIPv6Subnets are the subnets for which the manifest has a literal IPv6 CIDR, rather than the "/64#K" notation.
+	LiteralIPv6Subnets []topology.Ref
 	// Zone selects the hosted zone for the cluster's DNS records. It is zero if the cluster has none.
 	Zone topology.HostedZone
 	// Records are the desired DNS records.
 	Records []topology.Ref
 	// APIAddresses also reads the addresses of the API load balancer, which instances of clusters without DNS need at boot.
 	APIAddresses bool
-	// Ends is set if the cluster is being deleted. The observation then includes what blocks the deletion and what will remain
-	// after it; see leftovers.go.
-	Ends bool
+	// DeletesCluster is set if the cluster is being deleted. The observation then includes what blocks the deletion and what will
+	// remain after it; see leftovers.go.
+	DeletesCluster bool
 	// Lifecycles determine which IAM roles and instance profiles are managed externally, and whether they must be readable.
 	Lifecycles topology.LifecycleOverrides
 	// OnlyBalancers reads only the load balancers and target groups whose ARNs are in Balancers, instead of all in the account.
@@ -70,8 +70,8 @@ type State struct {
 	Instances []topology.Instance
 	// Leftovers are associated with the cluster, but are not part of the topology.
 	Leftovers []Leftover
-	// Lacking lists the problems that an operator must fix before the manifest can be applied.
-	Lacking []UnmetPrerequisite
+	// UnmetPrerequisites lists the problems that an operator must fix before the manifest can be applied.
+	UnmetPrerequisites []UnmetPrerequisite
 	// Facts has the remaining data from AWS's responses.
 	Facts Facts
 }
@@ -101,8 +101,8 @@ type Facts struct {
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
-	// Holders maps each attached etcd volume to the ID of its instance.
-	Holders map[topology.Ref]string
+	// AttachedTo maps each attached etcd volume to the ID of its instance.
+	AttachedTo map[topology.Ref]string
 	// RetiredVolumes are the former volumes of etcd members. They are also in [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
 	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and [Scope.Lifecycles] allows that.
@@ -128,8 +128,9 @@ type Leftover struct {
 	Created time.Time
 	// Reason explains why the resource is not part of the topology.
 	Reason string
-	// InTheWay is true if the leftover blocks the deletion of the cluster's resources. It is only set with [Scope.Ends].
-	InTheWay bool
+	// BlocksDeletion is true if the leftover blocks the deletion of the cluster's resources. It is only set with
+	// [Scope.DeletesCluster].
+	BlocksDeletion bool
 }
 
 // Observe reads the cluster's state from AWS. The errors of all calls in a round are joined, so that a user sees all missing
@@ -176,7 +177,7 @@ func (o *observation) buildState() (State, error) {
 	if err != nil {
 		return State{}, fmt.Errorf("the resources in AWS are inconsistent: %w", err)
 	}
-	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, Lacking: o.unmetPrerequisites, Facts: o.collectFacts()}, nil
+	return State{Topology: t, Bindings: o.bindings, Instances: o.instances, Leftovers: o.leftovers, UnmetPrerequisites: o.unmetPrerequisites, Facts: o.collectFacts()}, nil
 }
 
 // collectFacts extracts the Facts from the responses. It must run after the conversions, which assign the references.
@@ -191,7 +192,7 @@ func (o *observation) collectFacts() Facts {
 		Desired:              o.desiredCapacities(),
 		Unreadable:           o.unreadableKinds(),
 		RetiredVolumes:       o.retired,
-		Holders:              o.volumeAttachments(),
+		AttachedTo:           o.volumeAttachments(),
 		AMIs:                 o.collectAMIs(),
 		TemplateAMIs:         o.templateAMIs(),
 		InstanceTypes:        o.instanceTypes,

@@ -143,7 +143,7 @@ func TestGroupsMayNameOneImageDifferently(t *testing.T) {
 		{Kind: topology.KindLaunchTemplate, Name: workersName}:         image,
 		{Kind: topology.KindLaunchTemplate, Name: "others." + cluster}: w.ami,
 	}
-	state := w.observe(func(s *actual.Scope) { s.Images, s.Spelled = []string{w.ami, image}, spelled })
+	state := w.observe(func(s *actual.Scope) { s.Images, s.ImageByTemplate = []string{w.ami, image}, spelled })
 	for ref, want := range spelled {
 		if template, _ := topology.Find[topology.LaunchTemplate](state.Topology, ref); template.Image != want {
 			t.Errorf("the image of %s is %q, want %q", ref, template.Image, want)

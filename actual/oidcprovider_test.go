@@ -30,7 +30,7 @@ func (w *world) accountRole(name, provider string, tags topology.Tags) {
 }
 
 func wants(refs ...topology.Ref) func(*actual.Scope) {
-	return func(s *actual.Scope) { s.Named = append(s.Named, refs...) }
+	return func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, refs...) }
 }
 
 func refs(s actual.State) []string {

@@ -153,7 +153,7 @@ func (s *storeObserver) hideIPsecKeys() {
 		}
 		keys := topology.NoIPsecKeys
 		channel := s.contents[topology.BootstrapChannel]
-		isSecretNewer := s.found[topology.CiliumPassword].Changed.After(s.found[path].Changed)
+		isSecretNewer := s.found[topology.CiliumPassword].LastModified.After(s.found[path].LastModified)
 		if isSecretNewer || topology.WithIPsecKeys(channel, addon, keys) == channel {
 			keys = "stringData:\n  keys: older-than-the-secret\n"
 		}
@@ -252,7 +252,7 @@ func ReadImageFiles(ctx context.Context, store kopsstore.Store, others []kopssto
 			files = append(files, o)
 		}
 	}
-	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.Changed.Compare(b.Changed) })
+	slices.SortStableFunc(files, func(a, b kopsstore.Object) int { return a.LastModified.Compare(b.LastModified) })
 	return awsapi.MapConcurrently(ctx, files, func(ctx context.Context, o kopsstore.Object) (topology.BootFile, error) {
 		text, err := store.Read(ctx, o.Key)
 		return topology.BootFile{Path: o.Key, Content: string(text)}, err

@@ -68,7 +68,7 @@ func (o *observation) ipv6CIDR(name string, s ec2types.Subnet) string {
 		if err != nil {
 			return aws.ToString(a.Ipv6CidrBlock)
 		}
-		if slices.Contains(o.scope.WrittenIPv6, topology.Ref{Kind: topology.KindSubnet, Name: name}) {
+		if slices.Contains(o.scope.LiteralIPv6Subnets, topology.Ref{Kind: topology.KindSubnet, Name: name}) {
 			return cidr.Masked().String()
 		}
 		for _, v := range o.vpcs.found {

@@ -37,7 +37,7 @@ func (o *observation) withCIDROwnership(vpc topology.VPC, c topology.VPCCIDR) to
 	if value, tagged := vpc.Tags[key]; tagged {
 		c.Tags = topology.Tags{key: value}
 	}
-	if vpc.Ownership == topology.Owned && (c.Tags != nil || slices.Contains(o.scope.Named, c.Ref())) {
+	if vpc.Ownership == topology.Owned && (c.Tags != nil || slices.Contains(o.scope.NamedInManifest, c.Ref())) {
 		c.Ownership = topology.Owned
 	}
 	return c

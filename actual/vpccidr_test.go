@@ -27,7 +27,7 @@ func TestRangeOfAnotherOwnerIsNeverDrift(t *testing.T) {
 			w.addRange(vpc, cidr)
 		}
 		w.settle()
-		state := w.observe(func(s *actual.Scope) { s.Named = append(s.Named, vpcCIDR("10.1.0.0/16")) })
+		state := w.observe(func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, vpcCIDR("10.1.0.0/16")) })
 		for cidr, want := range map[string]topology.Ownership{
 			"100.64.0.0/16": topology.Shared, // added by hand
 			"10.1.0.0/16":   topology.Owned,  // the manifest asks for it
@@ -86,7 +86,7 @@ func TestEgressOnlyGatewayIsFoundWhereItCanBe(t *testing.T) {
 		if finds() {
 			t.Error("an IPv4 cluster pays for a call that it does not need")
 		}
-		if !finds(func(s *actual.Scope) { s.Named = append(s.Named, ref) }) {
+		if !finds(func(s *actual.Scope) { s.NamedInManifest = append(s.NamedInManifest, ref) }) {
 			t.Error("it is wanted, and not found")
 		}
 		w.route(ec2.CreateRouteInput{RouteTableId: &table, DestinationIpv6CidrBlock: aws.String("::/0"), EgressOnlyInternetGatewayId: &gateway})

@@ -38,8 +38,8 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 func (a *Applier) Recover(ctx context.Context, in Input) Report {
 	in.Target = Target{Rolling: in.Rolling, Maintenance: in.Maintenance, Checks: in.Checks, Digest: in.Digest, Confirmations: in.Confirmations}
 	report := runOperations(ctx, scope.New(a.cfg, in, scope.FinishInFlight))
-	endsUnattended := func(c condition.Condition) bool { return !c.Who.Person() || !c.Until.IsZero() }
-	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.Waits(), endsUnattended)
+	endsUnattended := func(c condition.Condition) bool { return !c.Who.IsPerson() || !c.Until.IsZero() }
+	report.Recovering = report.Recovering || report.Acted() || slices.ContainsFunc(report.WaitReasons(), endsUnattended)
 	return report
 }
 
@@ -49,7 +49,7 @@ func (a *Applier) refusePlan(ctx context.Context, in Input, forbidden []diff.Cha
 	report := a.Recover(ctx, in)
 	if stale := in.StaleRead(); stale.Code != "" { // the next plan may have no forbidden change
 		report.Recovering = true
-		report.Settling = slices.Insert(report.Settling, 0, stale)
+		report.NotReady = slices.Insert(report.NotReady, 0, stale)
 		return report
 	}
 	for _, c := range forbidden {

@@ -53,7 +53,7 @@ func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesU
 		return nil, errors.New("a rollout is in progress")
 	}
 	c.input = w.newScope(in).ValidationInput()
-	c.input.Proceeds = in.Paused.Code == "" // evaluate the user's checks unless the cluster is paused
+	c.input.AppliesPlan = in.Paused.Code == "" // evaluate the user's checks unless the cluster is paused
 	c.input.WantedAddons = nil
 	c.input.StoredAddons = nil // the plan is empty, so the stored addons are the wanted ones
 	c.record, err = json.Marshal(record)
@@ -102,8 +102,8 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 
 // isMarkedForReplacement reports whether the node carries any mark of a pending replacement or a drain.
 func isMarkedForReplacement(n kube.Node) bool {
-	isBeingDrained := n.SetAside || !n.Draining.IsZero()
-	return n.Marked || n.Tainted || isBeingDrained
+	isBeingDrained := n.DrainPostponed || !n.Draining.IsZero()
+	return n.NeedsUpdate || n.Tainted || isBeingDrained
 }
 
 // recheckWorkloads returns an error if the health of nodes, pods or checks differs from the checkpoint.

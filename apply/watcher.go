@@ -123,7 +123,7 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	}
 	var validating sync.WaitGroup
 	validating.Go(func() { s.ObserveHealth(ctx) })
-	status, err := s.ControlPlane.Check(ctx)
+	status, err := s.ControlPlane.ObserveNow(ctx)
 	validating.Wait()
 	if err != nil {
 		return controlplane.Status{}, nil, err
@@ -134,7 +134,7 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	advice := collectAdvice(s.ControlPlane.DecideRepairs(ctx, status))
 	advice = append(advice, collectAdvice(repairop.Operation{Scope: s}.DecideWorkerRepairs(ctx, status.Ready()))...)
 	if s.Health.IsTracking() && len(advice) == 0 && status.Ready() {
-		for _, wait := range s.Health.Waits() {
+		for _, wait := range s.Health.WaitReasons() {
 			// GroupShort is reported separately, and Validating is not a fault.
 			if wait.Code != condition.GroupShort && wait.Code != condition.Validating {
 				advice = append(advice, repair.Advice{Verb: repair.Wait, Reason: wait})

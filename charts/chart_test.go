@@ -291,7 +291,7 @@ func TestHelmListsRepositoriesAsTheServiceReadsThem(t *testing.T) {
 		{Name: "public", Git: gitrepo.Config{URL: "https://git.example.com/public.git"}, TokenFile: "/etc/quorate/repositories/public/git"},
 		{Name: "open", Git: gitrepo.Config{URL: "https://git.example.com/open.git"}},
 	}
-	if d := cmp.Diff(want, found, cmpopts.IgnoreFields(gitrepo.Auth{}, "Ask")); d != "" {
+	if d := cmp.Diff(want, found, cmpopts.IgnoreFields(gitrepo.Auth{}, "GetCredentials")); d != "" {
 		t.Error(d)
 	}
 	mounts, secrets := mounted(t, all)

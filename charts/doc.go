@@ -1,3 +1,4 @@
-// Package charts answers: does the Helm chart make objects that Kubernetes takes, with arguments that quorate takes? It
-// holds tests only. The chart is in the folder quorate; read its values.yaml first.
+// Package charts tests that the Helm chart renders valid Kubernetes objects, with arguments that quorate accepts.
+//
+// It contains only tests. The chart is in the directory quorate; start with its values.yaml.
 package charts

@@ -15,7 +15,7 @@ var usuallyTransientCodes = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed,
 
 // NeedsPerson reports whether the condition lasts until a person acts.
 func (c Condition) NeedsPerson() bool {
-	return c.Who.Person() && !c.IsUnobservable() && !slices.Contains(usuallyTransientCodes, c.Code)
+	return c.Who.IsPerson() && !c.IsUnobservable() && !slices.Contains(usuallyTransientCodes, c.Code)
 }
 
 // checkOnlyRemedyCodes have no remedy other than to run quorate check.

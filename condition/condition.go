@@ -33,8 +33,8 @@ const (
 	Operator Actor = "operator" // runs the service, and may act in AWS and in the cluster
 )
 
-// Person reports whether the actor is a person, as opposed to AWS or Quorate itself.
-func (a Actor) Person() bool { return a != "" && a != AWS && a != Service }
+// IsPerson reports whether the actor is a person, as opposed to AWS or Quorate itself.
+func (a Actor) IsPerson() bool { return a != "" && a != AWS && a != Service }
 
 // A definition holds the default actor and the texts of a code.
 type definition struct {
@@ -163,8 +163,11 @@ func (c Condition) WithPeriod(since, until time.Time) Condition {
 	return c
 }
 
-// Same reports whether both conditions have the same code and concern the same resource. Their parameters may differ.
-func (c Condition) Same(other Condition) bool { return c.Code == other.Code && c.About == other.About }
+// HasSameCodeAndSubject reports whether both conditions have the same code and concern the same resource. Their parameters may
+// differ.
+func (c Condition) HasSameCodeAndSubject(other Condition) bool {
+	return c.Code == other.Code && c.About == other.About
+}
 
 // String returns the message, with its parameters filled in.
 func (c Condition) String() string {
@@ -203,7 +206,7 @@ func (c Condition) Cause() string {
 func (c Condition) WithRemedy() string {
 	def := definitions[c.Code]
 	includesRemedy := strings.HasSuffix(def.message, "{do}")
-	hasRemedyForPerson := c.Who.Person() && c.Remedy() != ""
+	hasRemedyForPerson := c.Who.IsPerson() && c.Remedy() != ""
 	// A quoted error is more specific than a remedy without parameters, such as "fix the reported error".
 	onlyQuotesError := def.message == "{why}" && !strings.Contains(def.remedy, "{")
 	if includesRemedy || !hasRemedyForPerson || onlyQuotesError {

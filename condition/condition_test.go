@@ -50,7 +50,7 @@ func renderPage() string {
 	page.WriteString(withBackticks(pageIntroduction))
 	for _, code := range slices.Sorted(maps.Keys(definitions)) {
 		def := definitions[code]
-		if !def.actor.Person() {
+		if !def.actor.IsPerson() {
 			selfResolving = append(selfResolving, "`"+string(code)+"`")
 			continue
 		}
@@ -100,7 +100,7 @@ func TestARowTellsWhoAndWhy(t *testing.T) {
 		if before, _, tells := strings.Cut(r.message, "{do}"); tells && (r.remedy == "" || before+"{do}" != r.message) {
 			t.Errorf("%s: what to do about it is not the end of its sentence", code)
 		}
-		if r.actor.Person() && r.remedy == "" {
+		if r.actor.IsPerson() && r.remedy == "" {
 			t.Errorf("%s: the %s is to do something, and is not told what", code, r.actor)
 		}
 	}
@@ -130,7 +130,7 @@ func TestADecodedConditionKeepsItsSentences(t *testing.T) {
 func TestAConditionKeepsItsParameters(t *testing.T) {
 	noon := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	c := Of(PaceWaits, "working", 2, "desired", 3, "missing", 0).WithSince(noon)
-	if later := Of(PaceWaits, "working", 3, "desired", 3, "missing", 0); !c.Same(later) || c.Same(Of(Paused, "why", "so")) {
+	if later := Of(PaceWaits, "working", 3, "desired", 3, "missing", 0); !c.HasSameCodeAndSubject(later) || c.HasSameCodeAndSubject(Of(Paused, "why", "so")) {
 		t.Error("another number is another reason, or another code is not")
 	}
 	text, err := json.Marshal(c)
@@ -144,7 +144,7 @@ func TestAConditionKeepsItsParameters(t *testing.T) {
 
 func TestAPersonIsToldTheRemedy(t *testing.T) {
 	for code, r := range definitions {
-		if !r.actor.Person() || r.message == "{why}" {
+		if !r.actor.IsPerson() || r.message == "{why}" {
 			continue
 		}
 		if got := Of(code).WithRemedy(); !strings.HasSuffix(got, r.remedy) {

@@ -174,9 +174,9 @@ type Balancer struct {
 	AWSName string
 	// Classic is true for a Classic Load Balancer.
 	Classic bool
-	// EndsTLS is true if the load balancer terminates TLS on port 443 with a certificate from AWS. Client certificates do not
+	// TerminatesTLS is true if the load balancer terminates TLS on port 443 with a certificate from AWS. Client certificates do not
 	// work on that port.
-	EndsTLS bool
+	TerminatesTLS bool
 }
 
 // Balancer returns the API load balancer that the manifest configures, or the zero value if there is none.

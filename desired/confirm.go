@@ -24,7 +24,7 @@ func validateConfirmations(manifest, string) string { return "" }
 
 // Confirmations returns the confirmation IDs that the user gave, scoped to this cluster's name, region and state store.
 func (c Cluster) Confirmations() confirm.Scope {
-	return confirm.Scope{Cluster: c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase), Given: c.Policy.Confirm}
+	return confirm.Scope{Cluster: c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase), ConfirmationIDs: c.Policy.Confirm}
 }
 
 // specDigest returns the digest of the manifests without quorate.dev/confirm.

@@ -21,8 +21,8 @@ type RestoreRequest struct {
 	Time time.Time
 	// Backups has the explicitly named backup of each etcd cluster.
 	Backups map[string]string
-	// Again repeats the restore even if the same request was already carried out. The command quorate restore sets it.
-	Again bool
+	// Repeat repeats the restore even if the same request was already carried out. The command quorate restore sets it.
+	Repeat bool
 }
 
 // ParseRestore parses a value of quorate.dev/restore for this cluster. The error says what to write instead.

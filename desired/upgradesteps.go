@@ -52,7 +52,7 @@ func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem strin
 }
 
 // WithKubernetesVersion returns a copy of the cluster with another Kubernetes version. Its Topology only changes once kops renders it again. If
-// the version is malformed, At returns problems and the cluster must not be used.
+// the version is malformed, WithKubernetesVersion returns problems and the cluster must not be used.
 func (c Cluster) WithKubernetesVersion(version string) (Cluster, []Problem) {
 	m := c.manifest
 	m.Spec.KubernetesVersion = version

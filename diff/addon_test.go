@@ -57,8 +57,8 @@ func TestWhichNodesAnAddonUpdateReplaces(t *testing.T) {
 			var replaced []topology.Role
 			for _, change := range plan.WithAddonRolls().Changes {
 				for _, m := range change.Old {
-					if replaced = append(replaced, topology.Role(m.ID)); !strings.Contains(m.Why, "addon cilium") {
-						t.Errorf("%s was %s", m.ID, m.Why)
+					if replaced = append(replaced, topology.Role(m.ID)); !strings.Contains(m.Reason, "addon cilium") {
+						t.Errorf("%s was %s", m.ID, m.Reason)
 					}
 				}
 			}

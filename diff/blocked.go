@@ -9,7 +9,7 @@ import (
 // isFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if
 // its rollout is blocked, if its template has drifted and is left as found, or if it is a bastion of a stopped cluster.
 func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
-	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.AsFound[group.Ref()], TemplatePart) {
+	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.KeptDrift[group.Ref()], TemplatePart) {
 		return true
 	}
 	return p.Stopped && staysUpWhenStopped(group)

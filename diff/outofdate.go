@@ -14,16 +14,16 @@ import (
 // An OldInstance is an instance that is to be replaced.
 type OldInstance struct {
 	topology.Instance
-	// Why is the reason for the replacement, worded to follow "it was", such as "made from an older template".
-	Why string
+	// Reason is the reason for the replacement, worded to follow "it was", such as "made from an older template".
+	Reason string
 	// Surplus is set if the instance is terminated without a replacement.
 	Surplus bool
 	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
 	// instance that is merely too old, or that is already detached.
 	Outdated bool
-	// Grown lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
+	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
 	// instance can use the new size.
-	Grown []topology.Volume
+	EnlargedVolumes []topology.Volume
 }
 
 // ContainsInstance reports whether old contains the instance m.
@@ -40,7 +40,7 @@ func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []to
 	var old []OldInstance
 	for _, m := range instances {
 		if why := p.replacementReason(group, m); why != "" && !m.IsGone() {
-			old = append(old, OldInstance{Instance: m, Why: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, Grown: p.grownVolumes(m)})
+			old = append(old, OldInstance{Instance: m, Reason: why, Outdated: m.Detached != group.Ref() && m.Template != group.Template, EnlargedVolumes: p.grownVolumes(m)})
 		}
 	}
 	slices.SortFunc(old, func(a, b OldInstance) int { return compareByAge(a.Instance, b.Instance) })
@@ -73,7 +73,7 @@ func (p Policy) replacementReason(group topology.AutoScalingGroup, m topology.In
 	if group.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(p.RestoredAt) {
 		return "launched before etcd was restored at " + formatTime(p.RestoredAt)
 	}
-	if p.Marked[m.ID] {
+	if p.NeedsUpdate[m.ID] {
 		return "marked on its node (kops.k8s.io/needs-update)"
 	}
 	return p.markedByAddon[m.ID]
@@ -111,7 +111,7 @@ func (p Policy) findExpiredInstances(c Change, instances []topology.Instance) []
 	var old []OldInstance
 	for _, m := range topology.ActiveInstances(group.Ref(), instances) {
 		if !ContainsInstance(c.Old, m) && p.Now.Sub(m.Launched) > limit {
-			old = append(old, OldInstance{Instance: m, Why: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
+			old = append(old, OldInstance{Instance: m, Reason: "launched longer ago than the new maxInstanceLifetime of " + printable.Duration(limit)})
 		}
 	}
 	return old
@@ -126,7 +126,7 @@ func oldInstancesChange(group topology.AutoScalingGroup, old []OldInstance) []Fi
 	}
 	ids := map[string][]string{}
 	for _, m := range old {
-		ids[m.Why] = append(ids[m.Why], m.ID)
+		ids[m.Reason] = append(ids[m.Reason], m.ID)
 	}
 	var have []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {
@@ -168,7 +168,7 @@ func (p Policy) awaitsManualTermination(group topology.AutoScalingGroup, old []O
 }
 
 // noteManualTerminations adds a note for each group whose old instances the operator has to terminate, and counts those
-// instances in plan.LeftToOwner.
+// instances in plan.KeptOldInstances.
 func (p Policy) noteManualTerminations(plan *Plan, want topology.Topology, instances []topology.Instance) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		old := p.findOldInstances(group, instances)
@@ -179,7 +179,7 @@ func (p Policy) noteManualTerminations(plan *Plan, want topology.Topology, insta
 		for _, m := range old {
 			ids = append(ids, m.ID)
 		}
-		plan.LeftToOwner += len(old)
+		plan.KeptOldInstances += len(old)
 		plan.addNote(group.Ref(), "drainAndTerminate is false, so its outdated instances stay until you terminate them: "+printable.JoinFirst(ids, 5, ", "))
 	}
 }

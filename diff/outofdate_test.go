@@ -47,14 +47,14 @@ func TestWhyAnInstanceIsOld(t *testing.T) {
 		"AWS's own limit is no matter": {instance: current, now: evening},
 	} {
 		t.Run(name, func(t *testing.T) {
-			policy := Policy{Now: c.now, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): c.rolling}, Marked: map[string]bool{"i-1": c.marked}}
+			policy := Policy{Now: c.now, Rolling: map[topology.Ref]topology.RollingUpdate{g.Ref(): c.rolling}, NeedsUpdate: map[string]bool{"i-1": c.marked}}
 			plan := policy.Between(made(t, lt, g), made(t, lt, g), []topology.Instance{c.instance})
 			got := ""
 			for _, change := range plan.Changes {
-				if change.Effect != Roll || len(change.Old) != 1 || !strings.HasPrefix(change.Fields[0].Have, "i-1 "+change.Old[0].Why) {
+				if change.Effect != Roll || len(change.Old) != 1 || !strings.HasPrefix(change.Fields[0].Have, "i-1 "+change.Old[0].Reason) {
 					t.Fatalf("%+v", change)
 				}
-				got = change.Old[0].Why
+				got = change.Old[0].Reason
 			}
 			if got != c.want {
 				t.Errorf("it was %q, want %q", got, c.want)

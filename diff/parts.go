@@ -77,10 +77,10 @@ func (c Change) WithOnlyParts(parts []string) Change {
 	return only
 }
 
-// keepAsFound returns a copy of want that has the values of have in the parts that [Policy.AsFound] lists for the resource. A
+// keepAsFound returns a copy of want that has the values of have in the parts that [Policy.KeptDrift] lists for the resource. A
 // part that names one entry of a list keeps the whole list. Tags are kept individually.
 func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
-	parts := p.AsFound[want.Ref()]
+	parts := p.KeptDrift[want.Ref()]
 	if have == nil || len(parts) == 0 {
 		return want
 	}

@@ -30,8 +30,8 @@ type Plan struct {
 	relaxedGroups []topology.AutoScalingGroup
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
-	// LeftToOwner counts the outdated instances that stay because their groups have drainAndTerminate: false.
-	LeftToOwner int
+	// KeptOldInstances counts the outdated instances that stay because their groups have drainAndTerminate: false.
+	KeptOldInstances int
 	// Blocked has a reason for each rollout that the manifests ask for and that cannot begin; see [Policy.Blocked].
 	Blocked []condition.Condition
 	// addonRolls are the rolling updates that will follow once the addons are updated; see [Plan.WithAddonRolls].

@@ -26,16 +26,16 @@ type Policy struct {
 	// RestoredAt is when the last etcd restore began. Workers launched earlier are replaced, because they have seen data that
 	// no longer exists.
 	RestoredAt time.Time
-	// Marked holds the IDs of the instances whose nodes have the annotation kops.k8s.io/needs-update.
-	Marked map[string]bool
+	// NeedsUpdate holds the IDs of the instances whose nodes have the annotation kops.k8s.io/needs-update.
+	NeedsUpdate map[string]bool
 	// ConfirmNetwork is called for a change that switches the network plugin or stops DNS updates. It returns the value of
 	// quorate.dev/confirm that allows the change, and whether the user has set that value. If ConfirmNetwork is nil, such
 	// changes are refused.
 	ConfirmNetwork func(from, to string) (value string, confirmed bool)
 	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
-	// AsFound lists, by resource, the parts that have drifted and are to be left as they are in AWS; see [Change.PartOf].
-	AsFound map[topology.Ref][]string
+	// KeptDrift lists, by resource, the parts that have drifted and are to be left as they are in AWS; see [Change.PartOf].
+	KeptDrift map[topology.Ref][]string
 	// UnlaunchedUpgrade is set if some groups have a newer Kubernetes version, but no API server was ever launched with it.
 	UnlaunchedUpgrade bool
 	// Deferred maps groups to the reason why they keep their current template for now, or are not created yet. Their other
@@ -48,9 +48,9 @@ type Policy struct {
 	// Blocked maps each group whose image is deregistered to the condition that says so. Such a group keeps its launch
 	// template, and none of its instances is replaced.
 	Blocked map[topology.Ref]condition.Condition
-	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. Holders maps etcd volumes to the
+	// ReplaceVolumes maps the etcd volumes that the user asked to replace to their volume IDs. AttachedTo maps etcd volumes to the
 	// IDs of the instances that they are attached to.
-	ReplaceVolumes, Holders map[topology.Ref]string
+	ReplaceVolumes, AttachedTo map[topology.Ref]string
 	// Stopped is set if the manifests scale the whole cluster to zero.
 	Stopped bool
 

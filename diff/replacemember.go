@@ -98,7 +98,7 @@ func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, insta
 		return
 	}
 	volumesByGroup := topology.EtcdVolumesByGroup(have, func(v topology.Volume) topology.Ref {
-		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.Holders[v.Ref()] })
+		i := slices.IndexFunc(instances, func(m topology.Instance) bool { return m.ID == p.AttachedTo[v.Ref()] })
 		if i >= 0 && instances[i].Role == topology.ControlPlane {
 			return instances[i].Group
 		}

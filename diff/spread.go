@@ -78,7 +78,7 @@ func (p *Plan) planGroupDrains(instances []topology.Instance) {
 		for _, m := range instances {
 			belongsToGroup := m.Group == group.Ref() || m.Detached == group.Ref()
 			if belongsToGroup && !m.IsGone() && !m.IsInWarmPool() {
-				p.Changes[i].Old = append(p.Changes[i].Old, OldInstance{Instance: m, Why: "in a group that the manifest no longer has", Surplus: true})
+				p.Changes[i].Old = append(p.Changes[i].Old, OldInstance{Instance: m, Reason: "in a group that the manifest no longer has", Surplus: true})
 				ids = append(ids, m.ID)
 			}
 		}

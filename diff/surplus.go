@@ -60,7 +60,7 @@ func selectSurplusInstances(group topology.AutoScalingGroup, instances []topolog
 			)
 		})
 		remaining = slices.DeleteFunc(remaining, func(m topology.Instance) bool { return m.ID == next.ID })
-		surplus = append(surplus, OldInstance{Instance: next, Why: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
+		surplus = append(surplus, OldInstance{Instance: next, Reason: fmt.Sprintf("exceeds maxSize %d", group.Max), Surplus: true})
 	}
 	return surplus
 }

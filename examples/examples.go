@@ -1,7 +1,6 @@
-// Package examples answers: what does a manifest look like?
+// Package examples provides example manifests.
 //
-// Each folder is a cluster as it stands in a repository. The program embeds the HA example, so that the demo needs no
-// checkout.
+// The clusters are laid out as in a user's repository. The HA example is embedded, so that the demo needs no checkout.
 package examples
 
 import _ "embed"

@@ -2,9 +2,9 @@
 # Builds a release of kops from its Go module, unmodified.
 #
 #   hack/build-kops.sh FILE           the default version, which hack/tools/kops/go.mod pins
-#   hack/build-kops.sh FILE VERSION   any other
+#   hack/build-kops.sh FILE VERSION   any other version
 #
-# MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are for the linker.
+# MODULE and PACKAGE select another program that is built on kops's packages. LDFLAGS are flags for the linker.
 set -euo pipefail
 output=$(realpath -m "$1")
 version=${2:-}

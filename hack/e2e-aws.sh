@@ -82,7 +82,7 @@ delete_cluster() {
 		result=1
 		kops delete cluster "$cluster" --yes || kops delete cluster "$cluster" --external --cloud aws --region "$AWS_REGION" --yes
 	fi
-	for snapshot in $(list_snapshots); do # Quorate keeps those of etcd
+	for snapshot in $(list_snapshots); do # Quorate keeps snapshots of the etcd volumes
 		aws ec2 delete-snapshot --snapshot-id "$snapshot" >/dev/null
 	done
 	if ! leftovers=$(list_leftovers) || [ -n "$leftovers" ]; then
@@ -158,7 +158,7 @@ stop_service
 group=$(ec2 describe-security-groups --filters "Name=group-name,Values=nodes.$cluster" --query 'SecurityGroups[].GroupId')
 aws ec2 revoke-security-group-ingress --group-id "$group" --protocol tcp --port 22 --cidr 192.0.2.0/24 >/dev/null
 aws autoscaling update-auto-scaling-group --auto-scaling-group-name "nodes-${zones%%,*}.$cluster" --max-size 2
-for _ in $(seq 30); do # AWS may take a moment to show it
+for _ in $(seq 30); do # AWS may take a moment to show the changes
 	quorate plan clusters >plan.txt || [ $? = 2 ]
 	! grep -qF ': 1 create, 1 in-place' plan.txt || break
 	sleep 2

@@ -21,9 +21,9 @@ has ssh-keygen || packages+=(openssh-client) # signed commits
 has gpg || packages+=(gnupg)
 has aws || packages+=(awscli)                # tests run the commands of the tutorials
 has chromium || packages+=(chromium)         # tests of the web pages
-has npm || packages+=(npm)                   # downloads axe-core, for the same tests
+has npm || packages+=(npm)                   # downloads axe-core for the tests of the web pages
 has mmdebstrap || packages+=(mmdebstrap)     # builds the root file system of test instances
-has ip || packages+=(iproute2)               # and their network
+has ip || packages+=(iproute2)               # sets up the network of test instances
 has systemd-analyze || packages+=(systemd)    # checks the unit file
 
 if [ ${#packages[@]} -gt 0 ]; then
@@ -33,7 +33,7 @@ if [ ${#packages[@]} -gt 0 ]; then
 	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${packages[@]}"
 fi
 
-# A script tests rollout checks against the real server. Installing the package would also start it as a system service.
+# A script tests rollout checks against a real Prometheus. Installing the package would also start it as a system service.
 if ! has prometheus; then
 	has apt-get || die "install Prometheus, and run it again"
 	echo "unpacking Debian's prometheus into bin/deps"

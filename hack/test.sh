@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs a tier of tests: presubmit (make test), all (make test-all), or soak PART… (make soak).
-# A stage that fails does not stop the run, which ends with all failed tests and the command to rerun each.
+# A failed stage does not stop the run. At the end, the script lists each failed test with the command to rerun it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,7 +24,7 @@ stage() {
 	echo "== $name took $(duration $((SECONDS - started)))"
 }
 
-# build TARGET… is a stage that ends the run if it fails.
+# build TARGET… runs make as a stage, and ends the run if it fails.
 build() {
 	stage "build $*" make --no-print-directory "$@"
 	[ ! -s "$failures" ] || finish
@@ -39,7 +39,7 @@ finish() {
 	fi
 }
 
-# go_test takes go test's flags as -name=value. go vet is a stage of its own.
+# go_test runs go test through hack/testreport. Write flags as -name=value. It skips go vet, which is a separate stage.
 go_test() {
 	local chdir=()
 	[[ $1 != -C=* ]] || { chdir=("$1") && shift; }
@@ -57,14 +57,14 @@ packages_with() { grep -rlE --include='*_test.go' "$1" . | xargs -r -n1 dirname 
 
 # concurrent_packages lists the packages that start goroutines or use locks. The race detector makes tests ten times as slow.
 concurrent_packages() {
-	grep -rlE --include='*.go' --exclude='*_test.go' '^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(Each|Together)\b)' \
+	grep -rlE --include='*.go' --exclude='*_test.go' '^[^/"]*(\.Go\b|\bgo [a-z]|\bsync\.[A-Z]|\batomic\.|awsapi\.(MapConcurrently|RunConcurrently)\b)' \
 		actual apply desired/rendering internal/awsapi internal/durable internal/kopsstore sync | xargs -n1 dirname | sort -u | sed 's,^,./,'
 }
 
 can_boot_machines() { [ "$(id -u)" = 0 ] && [ -e /sys/fs/cgroup/cpu/cgroup.procs ] && command -v micromamba >/dev/null; }
 
-# run_tests FLAG… runs the tests of all packages. Those with real etcd members come last, on their own: beside tests that
-# only compute, their heartbeats would be late. testprocess.Schedule decides how many of them run at once.
+# run_tests FLAG… runs the tests of all packages. Packages with real etcd members run last and separately, because
+# CPU-bound tests would delay their heartbeats. testprocess.Schedule decides how many of them run at once.
 run_tests() {
 	local clusters others
 	mapfile -t clusters < <(go list -e "$@" $(packages_with 'testprocess\.(Schedule|AcquireSlot)\(') | sort)
@@ -81,10 +81,10 @@ presubmit() {
 }
 
 race() {
-	# These repeat on large input what other tests do once.
+	# These tests are skipped: they only repeat other tests on large input.
 	local large='^Test(Conversations|ABomb|AHugeFile|AMillionFiles|FoldersAreFilled|AnySingleMutation|AnyEditOfTheLines|RandomStories|AStoreThatIsAsWanted)'
 	local packages
-	# Three scenarios reach the concurrent code of the packages that have hundreds of tests.
+	# The excluded packages have hundreds of tests. Three scenarios in sync/reconcile cover their concurrent code instead.
 	mapfile -t packages < <(concurrent_packages | grep -vxE './(actual|apply|apply/controlplane|apply/resource|sync/reconcile)')
 	go_test -race -timeout=20m -run='^Test(AfterItsEnd|ChangesAre|NoLostAnswer)' ./sync/reconcile &&
 		go_test -race -timeout=20m -skip="$large" "${packages[@]}"
@@ -106,7 +106,7 @@ all() {
 	command -v moto_server >/dev/null || echo "NOT RUN: the comparison with moto; install it with: pip install 'moto[server]'"
 }
 
-# Each soak_NAME is a part of make soak. The comment above it is its help.
+# Each soak_NAME is a part of make soak. The one-line comment above it is its help text.
 
 long_test() { go_test -tags=integration,soak -count=1 -timeout=12h "$@"; }
 

@@ -29,7 +29,7 @@ func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, wa
 		s.rollUpStale.Store(true)
 	}
 	for _, name := range s.cfg.Promotion.Record(reconcile.PromotionOutcome(r, want, head.Hash)) {
-		s.cfg.Schedule.At(name, time.Now())
+		s.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 }
 
@@ -77,5 +77,5 @@ func describeInvalidUnit(path string, u manifests.Unit) promotion.Cluster {
 	if u.Template != nil {
 		file = u.Template.Config // the problem may be in a shared file, which is in no environment
 	}
-	return promotion.Cluster{Name: path, Unit: path, Path: file, Trouble: "its manifests have problems"}
+	return promotion.Cluster{Name: path, Unit: path, Path: file, ReadError: "its manifests have problems"}
 }

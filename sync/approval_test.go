@@ -135,7 +135,7 @@ type talk struct {
 
 // landed is a commit of the branch.
 type landed struct {
-	gitrepo.Landing
+	gitrepo.MainlineCommit
 	files    map[string]string
 	trailers gitrepo.Trailers
 	pull     *pull
@@ -394,7 +394,7 @@ func (k *talk) Post(_ context.Context, s commitstatus.Status) error {
 }
 
 func (k *talk) serve() {
-	stream, err := schedule.New(schedule.Config{Poll: time.Minute, Soon: 5*time.Minute + 7*time.Second, Drift: "@every 10m", Rand: func() float64 { return 0 }})
+	stream, err := schedule.New(schedule.Config{Poll: time.Minute, WaitInterval: 5*time.Minute + 7*time.Second, Drift: "@every 10m", Rand: func() float64 { return 0 }})
 	if err != nil {
 		k.t.Fatal(err)
 	}
@@ -470,16 +470,16 @@ func (k *talk) File(commit, path string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-func (k *talk) Landings(older, newer string, touches func(string) bool) ([]gitrepo.Landing, error) {
+func (k *talk) MainlineCommits(older, newer string, touches func(string) bool) ([]gitrepo.MainlineCommit, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var found []gitrepo.Landing
+	var found []gitrepo.MainlineCommit
 	for i := slices.IndexFunc(k.line, func(l landed) bool { return l.Hash == newer }); i >= 0; i-- {
 		if (k.line[i].Hash == older || older == "") && len(found) > 0 {
 			break
 		}
 		if slices.ContainsFunc(k.line[i].Paths, touches) {
-			found = append(found, k.line[i].Landing)
+			found = append(found, k.line[i].MainlineCommit)
 		}
 	}
 	return found, nil
@@ -576,7 +576,7 @@ func (g *pretended) Run(_ context.Context, in apply.Input) apply.Report {
 	defer g.mu.Unlock()
 	switch {
 	case in.Plan.Empty() && g.unhealthy != "":
-		return apply.Report{Settling: []condition.Condition{because(g.unhealthy)}}
+		return apply.Report{NotReady: []condition.Condition{because(g.unhealthy)}}
 	case in.Plan.Empty():
 		return apply.Report{}
 	case in.Plan.Risk() >= diff.RiskRolling && !in.Plan.IsTeardown():

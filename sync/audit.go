@@ -109,8 +109,8 @@ func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
 	changed := false
 	refused := r.Status.Reconcile.Refused
 	for _, o := range r.Report.Outcomes {
-		if !o.Behind.IsZero() {
-			record.Behind++
+		if !o.BlockedBy.IsZero() {
+			record.StepsBehind++
 			continue
 		}
 		changed = changed || o.Acted || o.RequestCount > 0

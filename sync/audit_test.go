@@ -123,9 +123,9 @@ func TestARecordTellsTheStepsAndWhatTheGateSaw(t *testing.T) {
 	record, _ := buildAuditRecord(reconcile.Result{Report: apply.Report{Outcomes: []apply.Outcome{
 		{Ref: group, Effect: diff.Roll, State: apply.Waiting, Reason: because("it boots"), Zone: "us-east-1a", Acted: true, Verdict: &yes, Began: began, Took: 1500 * time.Millisecond,
 			Requests: []awsapi.Request{{Operation: "TerminateInstances", ID: "id-1"}}, RequestCount: 3},
-		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: because("it comes after"), Behind: group},
+		{Ref: vpc, Effect: diff.InPlace, State: apply.Waiting, Reason: because("it comes after"), BlockedBy: group},
 	}}})
-	want := audit.Record{Result: audit.Changed, Behind: 1, Steps: []audit.Step{{
+	want := audit.Record{Result: audit.Changed, StepsBehind: 1, Steps: []audit.Step{{
 		Ref: group.String(), Effect: "roll", State: "waiting", Reason: "it boots", Code: "RequestFailed", Zone: "us-east-1a", Began: began, Milliseconds: 1500,
 		Quorum:   &audit.Quorum{Cluster: "main", Answer: "proceed", Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2},
 		Requests: []audit.Request{{Operation: "TerminateInstances", ID: "id-1"}}, MoreRequests: 2,

@@ -124,7 +124,7 @@ type task struct {
 	skipErr error
 	// accepted is the region and state store with which the cluster was last accepted; zero if it never was.
 	accepted leader.Location
-	// memo and waited are [reconcile.Request.Memo] and [reconcile.Request.Waited].
+	// memo and waited are [reconcile.Request.Memo] and [reconcile.Request.IsFollowUp].
 	memo   *reconcile.Memo
 	waited bool
 	// filesHash and generation are copied from the managedCluster when the reconcile begins.
@@ -199,7 +199,7 @@ func newController(cfg controllerConfig) *controller {
 		checking:  map[*inventory.Account]bool{},
 	}
 	s.manifests = &manifests.Reader{
-		Repository: cfg.Repository, Path: cfg.Path, Judge: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
+		Repository: cfg.Repository, Path: cfg.Path, Validate: cfg.Judge, Expand: cfg.Expand, Schema: cfg.Schema,
 		Owner: s.ownerUnit, Parallel: runtime.GOMAXPROCS(0),
 	}
 	s.repoManifests = &manifests.Reader{Repository: cfg.Repository, Expand: cfg.Expand, Owner: s.ownerUnit, Parallel: s.manifests.Parallel}
@@ -552,6 +552,6 @@ func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile
 	case next.RequeueAt.IsZero(): // a cluster that waits for another cluster is scheduled by recordProgress
 		s.cfg.Schedule.CancelRetry(cluster)
 	default:
-		s.cfg.Schedule.At(cluster, next.RequeueAt)
+		s.cfg.Schedule.RequeueAt(cluster, next.RequeueAt)
 	}
 }

@@ -42,7 +42,7 @@ import (
 type branch struct {
 	mu       sync.Mutex
 	commits  map[string]map[string]string // commit → unit path → manifest
-	landings []gitrepo.Landing
+	landings []gitrepo.MainlineCommit
 	head     gitrepo.Commit
 	err      error
 }
@@ -55,7 +55,7 @@ func (b *branch) push(hash string, units map[string]string) {
 	}
 	hash = strings.Repeat(hash, 40)
 	if _, known := b.commits[hash]; !known {
-		b.landings = append(b.landings, gitrepo.Landing{Hash: hash, Parent: b.head.Hash})
+		b.landings = append(b.landings, gitrepo.MainlineCommit{Hash: hash, Parent: b.head.Hash})
 	}
 	b.commits[hash] = units
 	b.head = gitrepo.Commit{Hash: hash, Previous: b.head.Hash}
@@ -77,17 +77,17 @@ func (b *branch) Units(commit, _ string) (gitrepo.Listing, error) {
 	return listing, nil
 }
 
-// Landings takes every commit to touch every file.
-func (b *branch) Landings(_, newer string, _ func(string) bool) ([]gitrepo.Landing, error) {
+// MainlineCommits takes every commit to touch every file.
+func (b *branch) MainlineCommits(_, newer string, _ func(string) bool) ([]gitrepo.MainlineCommit, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(b.landings), func(l gitrepo.Landing) bool { return l.Hash != newer }), nil
+	return slices.DeleteFunc(slices.Clone(b.landings), func(l gitrepo.MainlineCommit) bool { return l.Hash != newer }), nil
 }
 
 // File finds none: the branch has no rules.
 func (*branch) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-// Holds takes the branch for one that is never rewritten.
+// IsDescendant takes the branch for one that is never rewritten.
 func (*branch) IsDescendant(string, string) (bool, error) { return true, nil }
 
 // wall is where statuses are posted.
@@ -136,7 +136,7 @@ type world struct {
 
 func serve(t *testing.T, w *world) {
 	t.Helper()
-	stream, err := schedule.New(schedule.Config{Poll: 30 * time.Second, Soon: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }})
+	stream, err := schedule.New(schedule.Config{Poll: 30 * time.Second, WaitInterval: 5 * time.Second, Drift: "@every 10m", FirstRetry: 10 * time.Second, Rand: func() float64 { return 0 }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -235,7 +235,7 @@ func because(text string) condition.Condition {
 
 func waiting(reason string) func() reconcile.Result {
 	return func() reconcile.Result {
-		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because(reason)}}}
+		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{because(reason)}}}
 	}
 }
 

@@ -21,7 +21,7 @@ func (s *controller) reportDrift(ctx context.Context, m *managedCluster, commit 
 	if r.Err != nil || report == nil || r.Planned.Plan.IsTeardown() {
 		return
 	}
-	isApplied := report.Known || r.Status.Applied
+	isApplied := report.PreviouslyApplied || r.Status.Applied
 	if !isApplied && r.Planned.ReportedDrift().Code == "" {
 		return
 	}

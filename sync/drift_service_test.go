@@ -18,7 +18,7 @@ import (
 
 func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		report := &drift.Report{Known: true}
+		report := &drift.Report{PreviouslyApplied: true}
 		w := &world{answer: map[string]func() reconcile.Result{"one.example.com": func() reconcile.Result { return reconcile.Result{Planned: reconcile.Planned{Drift: report}} }}}
 		w.branch.push("a", map[string]string{"one": named("one.example.com")})
 		serve(t, w)
@@ -39,7 +39,7 @@ func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 		}
 		subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 		w.mu.Lock()
-		report = &drift.Report{Known: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
+		report = &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: "report", Risk: diff.RiskInPlace, Occurrence: drift.Occurrence{Since: time.Now()}}}}
 		report.Correct.Value = "drift-0a"
 		w.mu.Unlock()
 		time.Sleep(15 * time.Minute)
@@ -54,7 +54,7 @@ func TestNoDriftIsPostedOncePerCommit(t *testing.T) {
 func TestACorrectionIsOnRecordAsDrift(t *testing.T) {
 	subnet := topology.Ref{Kind: topology.KindSubnet, Name: "a.one.example.com"}
 	found := func(mode desired.DriftMode) *drift.Report {
-		return &drift.Report{Known: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: mode, Risk: diff.RiskInPlace}}}
+		return &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{Ref: subnet, Path: "dns64", Mode: mode, Risk: diff.RiskInPlace}}}
 	}
 	steps := []order.Step{{Change: diff.Change{Ref: subnet, Effect: diff.InPlace}}}
 	for name, c := range map[string]struct {

@@ -53,7 +53,7 @@ func (r *repository) reuseOrAcquireLease(ctx context.Context, c desired.Cluster,
 	admit := func(ctx context.Context, before lease.Record) error {
 		return r.admitLease(ctx, c, commit, source, before)
 	}
-	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: holder, Commit: commit, Source: source, Under: leaderLease, Admit: admit})
+	held, err := s.access.AcquireLease(ctx, c, lease.Claim{Holder: holder, Commit: commit, Source: source, Parent: leaderLease, Admit: admit})
 	if err == nil || errors.Is(err, lease.ErrHeld) || ctx.Err() != nil {
 		return held, err
 	}

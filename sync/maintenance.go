@@ -67,7 +67,7 @@ func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r re
 		}
 		log("etcd maintenance", "cluster", c.Name, "operation", a.Operation, "etcd", a.Etcd, "member", a.Member, "took", a.Took, "text", a.Reason.String(), "code", a.Reason.Code)
 	}
-	if why := maintenance.Postponed; why.Code != "" && !why.Same(m.postponed) {
+	if why := maintenance.Postponed; why.Code != "" && !why.HasSameCodeAndSubject(m.postponed) {
 		s.cfg.Log.Info("etcd maintenance postponed", "cluster", c.Name, "reason", why.String(), "code", why.Code)
 	}
 	m.postponed = maintenance.Postponed
@@ -85,7 +85,7 @@ func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r re
 		next = now
 	}
 	if !next.IsZero() && r.Mode != reconcile.PlanOnly {
-		s.cfg.Schedule.NoLaterThan(c.Name, next)
+		s.cfg.Schedule.RequeueNoLaterThan(c.Name, next)
 	}
 }
 

@@ -28,12 +28,12 @@ func (s *Service) startNotifier(session *state.Session) (stop func(), err error)
 	for i, r := range receivers {
 		receivers[i] = leaderReceiver{r, s.elector}
 	}
-	cfg := notify.Config{Receivers: receivers, Told: s.metrics.RecordNotification, Rollout: s.latestRollout, Log: s.log}
+	cfg := notify.Config{Receivers: receivers, OnResult: s.metrics.RecordNotification, Rollout: s.latestRollout, Log: s.log}
 	if cfg.State, err = session.Open(notificationsDocument); err != nil {
 		return nil, err
 	}
 	if public := s.cfg.Web.PublicURL; public != nil {
-		cfg.Page = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
+		cfg.PageURL = func(cluster, commit string) string { return web.CommitPageURL(public, cluster, commit) }
 	}
 	s.notifier = notify.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background()) // it must run until the last reconcile has finished

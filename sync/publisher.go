@@ -78,7 +78,7 @@ func (p *publisher) updateAndPublish(ctx context.Context, cluster string, change
 	current := entry.status.WithRepositoryFailure(failure)
 	s := p.repo.service
 	s.board.SetStatus(current, entry.commit)
-	if current.Reconcile.Gone {
+	if current.Reconcile.Deleted {
 		s.metrics.Forget(cluster)
 	} else {
 		s.metrics.SetStatus(current)
@@ -127,7 +127,7 @@ func (entry *publication) replaceStatus(next status.Status) {
 	if next.Health.ObservedAt.IsZero() || next.Health.ObservedAt.Before(last.Health.ObservedAt) {
 		next.Health = last.Health
 	}
-	next.Reconcile = status.Reconcile{Gone: next.Reconcile.Gone} // the other fields would keep the whole plan in memory
+	next.Reconcile = status.Reconcile{Deleted: next.Reconcile.Deleted} // the other fields would keep the whole plan in memory
 	entry.status = next
 }
 
@@ -222,7 +222,7 @@ func statusFingerprint(s status.Status) string {
 	fmt.Fprint(&key, s.Sync, s.Operation.Kind, s.Operation.Halted, s.Health.State, s.Health.Starting)
 	add := func(c condition.Condition) { fmt.Fprint(&key, " ", c.Code, c.About) }
 	add(s.SyncReason())
-	add(s.Health.Why())
+	add(s.Health.WorstFinding())
 	for _, c := range s.Health.Pending {
 		if c.Code == condition.ControlPlaneNodeDown {
 			add(c)

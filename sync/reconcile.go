@@ -37,7 +37,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	result := r.reconcileWithClaims(ctx, t)
 	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
-	if locationChanged && !result.Mode.Proceeds() && !errors.Is(result.Err, lease.ErrHeld) {
+	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
 		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster where it was accepted.
 		accepted := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)})
 		result.Report = accepted.Report
@@ -51,7 +51,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 		s.access.Disconnect(c.Name)
 	}
 	r.updateRollout(ctx, t, result)
-	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.Due(c.Name))
+	s.metrics.Reconciled(result.Status, time.Since(began), time.Now(), r.schedule.NextDriftCheck(c.Name))
 	if ctx.Err() == nil && !errors.Is(result.Err, context.Canceled) { // a shutdown makes probes and steps fail
 		r.publisher.setReconciled(ctx, t, result.Status, hadLease && !s.cfg.PlanOnly)
 	}
@@ -72,14 +72,14 @@ func (r *repository) quickCheck(ctx context.Context, c desired.Cluster, b *recon
 
 // publishQuickCheck updates the UI and the metrics after a quick check that found no change.
 func (r *repository) publishQuickCheck(ctx context.Context, c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
-	r.service.metrics.Reconciled(result.Status, took, time.Now(), r.schedule.Due(c.Name))
+	r.service.metrics.Reconciled(result.Status, took, time.Now(), r.schedule.NextDriftCheck(c.Name))
 	r.publisher.setChecked(ctx, c.Name, commit)
 }
 
 // reconcileWithClaims reserves the cluster's claims, and then reconciles it. If the manifests claim something that belongs to
 // another cluster, they are not applied. The cluster is then only checked and repaired where it was last accepted.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
-	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skipErr, Memo: t.memo, Waited: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
+	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skipErr, Memo: t.memo, IsFollowUp: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
 	if t.skipErr != nil {
 		return r.reconcileUnderLease(ctx, req)
 	}
@@ -87,7 +87,7 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 		return reconcile.Result{Err: req.Skip, Mode: reconcile.PlanOnly, Hold: apply.ReasonOf(req.Skip)}.WithStatus()
 	}
 	result := r.reconcileUnderLease(ctx, req)
-	if result.Mode.Proceeds() {
+	if result.Mode.AppliesPlan() {
 		r.logUnsavedClaims(r.claims.recordAccepted(r.refTitle(), t.cluster))
 	}
 	return result

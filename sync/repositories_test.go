@@ -160,7 +160,7 @@ func TestGitSpeaksAsTheHostIsSpokenToUnlessToldOtherwise(t *testing.T) {
 			continue
 		}
 		got := ""
-		if ask := c.r.Git.Auth.Ask; ask != nil {
+		if ask := c.r.Git.Auth.GetCredentials; ask != nil {
 			user, password, err := ask(context.Background())
 			if got = user + ":" + password; err != nil {
 				t.Errorf("%s: %v", name, err)

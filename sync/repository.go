@@ -140,7 +140,7 @@ func configureGitAuth(r *repositories.Repository) error {
 	auth := &r.Git.Auth
 	switch {
 	case r.TokenFile != "":
-		auth.Ask = func(context.Context) (string, string, error) {
+		auth.GetCredentials = func(context.Context) (string, string, error) {
 			token, err := host.ReadSecret(r.TokenFile)
 			return "", token, err
 		}
@@ -148,7 +148,7 @@ func configureGitAuth(r *repositories.Repository) error {
 		cfg := r.Host
 		cfg.Repository = r.Git.URL
 		login, err := host.GitLogin(cfg)
-		auth.Ask = login
+		auth.GetCredentials = login
 		return err
 	}
 	return nil
@@ -209,7 +209,7 @@ func (r *repository) openAuditLog() (*audit.Log, error) {
 			return r.git.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
 		OnPush: r.reportAuditPush,
-		Tampered: func(f audit.Finding) {
+		OnTampered: func(f audit.Finding) {
 			r.log.Error("the audit log was tampered with", "cluster", f.Cluster, "finding", f.Text)
 		},
 	})
@@ -234,7 +234,7 @@ func (r *repository) openSignatures() (*signature.Verifier, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &signature.Verifier{Histories: r.git, Units: r.listUnits, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
+	return &signature.Verifier{History: r.git, Units: r.listUnits, Anchor: anchor, Now: time.Now}, anchor.Pin(trusted)
 }
 
 // openPromotion opens the evaluator of quorate.yaml, with its state in the named document. Approvals come from reviews on the Git

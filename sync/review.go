@@ -79,9 +79,9 @@ func (r *repository) openReviews() (*review.Service, error) {
 		},
 		Owner: r.ownerUnit,
 		State: doc, Approvals: r.approvals, ClusterStore: s.clusterStore, OnCommand: s.onCommand, Explain: r.describeStatus,
-		Audit: r.auditCommand, Show: s.publishPlan, Pending: r.spool.Pending, Rollouts: r.mergedPullRequests(), Unapplied: r.listUnapplied,
+		Audit: r.auditCommand, PublishPlan: s.publishPlan, PendingStatuses: r.spool.Pending, Rollouts: r.mergedPullRequests(), Unapplied: r.listUnapplied,
 		Rules:    func(commit string) []desired.Problem { return validateRules(mirror, commit) },
-		PlanOnly: s.cfg.PlanOnly, Forks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
+		PlanOnly: s.cfg.PlanOnly, PlanForks: cfg.PlanForks, NoSandbox: kopsbin.CheckSandbox(), MaxAge: cfg.MaxAge, Poll: s.cfg.Schedule.Poll, MaxClusters: cfg.MaxClusters, Parallel: s.cfg.Parallel, Log: r.log,
 	})
 }
 
@@ -91,21 +91,21 @@ func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Com
 	if applied == "" {
 		return nil, nil
 	}
-	landings, err := r.proposals.Landings(applied, base, touches)
+	mainline, err := r.proposals.MainlineCommits(applied, base, touches)
 	if errors.Is(err, gitrepo.ErrTooLarge) {
 		return nil, nil // the rules cannot count the approvals of that many commits either
 	}
-	if err != nil || len(landings) == 0 {
+	if err != nil || len(mainline) == 0 {
 		return nil, err
 	}
 	if onBranch, err := r.proposals.IsDescendant(base, applied); err == nil && onBranch {
-		// If no commit has changed the cluster since, Landings returns the last earlier one, which is already applied.
-		if done, err := r.proposals.IsDescendant(applied, landings[0].Hash); err != nil || done {
+		// If no commit has changed the cluster since, MainlineCommits returns the last earlier one, which is already applied.
+		if done, err := r.proposals.IsDescendant(applied, mainline[0].Hash); err != nil || done {
 			return nil, err
 		}
 	}
 	var commits []review.Commit
-	for _, l := range landings {
+	for _, l := range mainline {
 		author, subject, err := r.proposals.AuthorAndSubject(l.Hash)
 		if err != nil {
 			return nil, err
@@ -185,7 +185,7 @@ func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 func (r *repository) auditCommand(ctx context.Context, command review.Command) error {
 	now := time.Now()
 	record := audit.Record{
-		Cluster: command.Cluster, Commit: command.Commit, PullRequest: command.Pull, Author: command.By, Trigger: "comment",
+		Cluster: command.Cluster, Commit: command.Commit, PullRequest: command.PullRequestURL, Author: command.By, Trigger: "comment",
 		Result: audit.Command, Reason: strings.TrimSpace(command.Verb + " " + command.Argument), Began: now, Ended: now,
 	}
 	if command.Verb == "approve" {

@@ -21,7 +21,7 @@ type lineage map[string]string
 
 func (l lineage) Since(older, newer string) (gitrepo.History, error) {
 	holds, err := l.IsDescendant(newer, older)
-	return gitrepo.History{Descends: holds}, err
+	return gitrepo.History{IsDescendant: holds}, err
 }
 
 func (lineage) File(string, string) ([]byte, error) { return nil, fs.ErrNotExist }
@@ -53,7 +53,7 @@ func TestARewriteWhileNoServiceWatchedIsSaidAndRecordedOnce(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			cfg := w.config(t, stream)
 			cfg.Auditor = clerk
-			cfg.Signatures = &signature.Verifier{Histories: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
+			cfg.Signatures = &signature.Verifier{History: lineage{"b": "a", "c": "", "d": "c"}, Anchor: anchor, Now: time.Now}
 			go newController(cfg).Run(ctx)
 			time.Sleep(5 * time.Minute)
 			stop()

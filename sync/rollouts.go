@@ -84,7 +84,7 @@ func (r *repository) updateRollout(ctx context.Context, t task, result reconcile
 	r.rollouts.Update(r.rolloutTarget(t.cluster, t.commit, t.skipErr == nil), result.Status)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), postTimeout)
 	defer cancel()
-	if record, found := r.rollouts.Latest(t.cluster.Name); found && !record.Open() && !record.Published.End {
+	if record, found := r.rollouts.Latest(t.cluster.Name); found && !record.IsOpen() && !record.Published.End {
 		r.findPullRequest(ctx, record)
 	}
 	if r.publishRollouts(t.cluster.Name) {
@@ -121,7 +121,7 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 			r.service.notifier.SendRollout(record, notify.Started)
 			r.rollouts.Modify(record, func(record *rollouts.Record) { record.Published.Start = true })
 		}
-		if record.Open() || record.Published.End {
+		if record.IsOpen() || record.Published.End {
 			continue
 		}
 		// After a failed upload the record is still in the backlog, and the upload is retried.
@@ -208,7 +208,7 @@ func (r rolloutRecorder) Record(ctx context.Context, record audit.Record) error 
 // withRolloutID sets the record's rollout ID if the cluster's latest rollout is in progress, or ended during this reconcile.
 func (r rolloutRecorder) withRolloutID(record audit.Record) audit.Record {
 	rollout, _ := r.rollouts.Latest(record.Cluster)
-	if !rollout.Started.IsZero() && (rollout.Open() || record.Began.Before(rollout.Ended)) {
+	if !rollout.Started.IsZero() && (rollout.IsOpen() || record.Began.Before(rollout.Ended)) {
 		record.Rollout = rollout.ID
 	}
 	return record

@@ -36,7 +36,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const one, two = "c1.example.com", "c2.example.com"
 		healthy := func() reconcile.Result {
-			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Drift: &drift.Report{Known: true}}}
+			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}}
 		}
 		w, files := &world{answer: map[string]func() reconcile.Result{}}, map[string]string{}
 		for i := range 40 {
@@ -84,7 +84,7 @@ func TestStatusesGoToTouchedClustersAndOneRollUp(t *testing.T) {
 
 		answer(two, func() reconcile.Result {
 			finding := drift.Finding{Ref: topology.Ref{Kind: topology.KindSubnet, Name: "a"}, Path: "dns64", Mode: "report", Occurrence: drift.Occurrence{Since: time.Now()}}
-			return reconcile.Result{Planned: reconcile.Planned{Drift: &drift.Report{Known: true, Findings: []drift.Finding{finding}}}}
+			return reconcile.Result{Planned: reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{finding}}}}
 		})
 		time.Sleep(11 * time.Minute)
 		expect("an untouched cluster drifts", "c", "failure: needs attention: "+two+"; 39 clusters up to date", states{"apply/" + two: "success", "drift/" + two: "failure"})

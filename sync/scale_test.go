@@ -109,7 +109,7 @@ func newFleet(t testing.TB, url string) fleet {
 		Repository: git, Poster: spool, Pending: spool.Pending, Statuses: spool.Statuses, Inventory: open("clusters"), Promotion: rules, Log: log,
 		Schedule:   must(schedule.New(schedule.Config{})),
 		Claimant:   must(OpenClaims(open("claims"), nil)).Claimant("fleet", nil),
-		Signatures: &signature.Verifier{Histories: git, Anchor: must(signature.OpenAnchor(open("anchor")))},
+		Signatures: &signature.Verifier{History: git, Anchor: must(signature.OpenAnchor(open("anchor")))},
 		Auditor:    must(audit.Open(audit.Config{State: open("audit"), Write: func(context.Context, func(audit.Tree) error) error { return nil }})),
 		Run: func(_ context.Context, t task) reconcile.Result {
 			return reconcile.Result{Mode: reconcile.Apply, Planned: reconcile.Planned{Cluster: t.cluster}, Err: claims.recordAccepted("", t.cluster)}

@@ -156,8 +156,8 @@ func New(cfg Config) (*Service, error) {
 		healthProbes: queue.New(healthWorkers),
 	}
 	cfg.Access.ReadOnly = cfg.PlanOnly
-	onAnswer := cfg.Access.OnAnswer
-	cfg.Access.OnAnswer = func(a awsapi.RequestOutcome) {
+	onAnswer := cfg.Access.OnResponse
+	cfg.Access.OnResponse = func(a awsapi.RequestOutcome) {
 		s.metrics.RecordAWSCall(a.Service, a.Operation, a.Throttled)
 		for _, l := range a.Limits {
 			s.metrics.RecordRateLimit(l.Account, l.Region, l.Family, l.PerSecond, l.Waited)
@@ -296,7 +296,7 @@ func (s *Service) RequestCheck(cluster, by string) {
 	for _, r := range *repos {
 		for _, ref := range r.allRefs() {
 			ref.schedule.Wake("")
-			ref.schedule.At(cluster, time.Now())
+			ref.schedule.RequeueAt(cluster, time.Now())
 		}
 	}
 }

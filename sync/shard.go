@@ -45,7 +45,7 @@ func (r *repository) shardConfig() *promotion.Shard {
 		return nil
 	}
 	return &promotion.Shard{
-		Folder: r.Path, Follows: r.Git.DescribeRef(), Name: cfg.Shard, Heartbeat: pollsPerHeartbeat * cmp.Or(cfg.Schedule.Poll, 30*time.Second),
+		Folder: r.Path, Ref: r.Git.DescribeRef(), Name: cfg.Shard, Heartbeat: pollsPerHeartbeat * cmp.Or(cfg.Schedule.Poll, 30*time.Second),
 		Write: func(ctx context.Context, change func(*gitrepo.Notes) error) error {
 			if r.service.elector.IsDeposed(ctx) {
 				return context.Canceled
@@ -60,7 +60,7 @@ func (r *repository) shardConfig() *promotion.Shard {
 func (s *controller) exchangeReports(ctx context.Context) error {
 	unblocked, err := s.cfg.Promotion.ExchangeReports(ctx)
 	for _, name := range unblocked {
-		s.cfg.Schedule.At(name, time.Now())
+		s.cfg.Schedule.RequeueAt(name, time.Now())
 	}
 	if err != nil && ctx.Err() == nil {
 		s.cfg.Log.Warn("cannot exchange reports with the other shards", "ref", promotion.ShardsRef, "error", err)
@@ -93,12 +93,12 @@ func (s *controller) readForeignClusters(commit string, book promotion.Rulebook,
 			refuseDuplicates(own, u.Duplicates)
 		case len(u.Errors()) > 0:
 			c := describeInvalidUnit(unitPath, u)
-			c.Foreign = true
+			c.InOtherShard = true
 			foreign[unitPath] = c
 		default:
 			for _, c := range u.Clusters {
 				if _, managed := ownClusters[c.Name]; !managed {
-					foreign[c.Name] = promotion.Cluster{Name: c.Name, Unit: unitPath, Path: c.File, Inputs: u.Inputs, Files: u.Hash, Digest: c.Digest, Foreign: true}
+					foreign[c.Name] = promotion.Cluster{Name: c.Name, Unit: unitPath, Path: c.File, Inputs: u.Inputs, Files: u.Hash, Digest: c.Digest, InOtherShard: true}
 				}
 			}
 		}

@@ -63,7 +63,7 @@ func (s *controller) findDroppedHead(head gitrepo.Commit) string {
 		return ""
 	}
 	last := s.cfg.Signatures.Anchor.Commit
-	if isAncestor, err := s.cfg.Signatures.Histories.IsDescendant(head.Hash, last); err != nil || isAncestor {
+	if isAncestor, err := s.cfg.Signatures.History.IsDescendant(head.Hash, last); err != nil || isAncestor {
 		return "" // verifyCommit runs into the same error, and reports it
 	}
 	return last

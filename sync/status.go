@@ -44,7 +44,7 @@ type waitState struct {
 
 // updated returns the state after another reconcile has ended. The start time is reset if the reason has changed.
 func (w waitState) updated(s status.Status, now time.Time) waitState {
-	if why := s.SyncReason(); w.since.IsZero() || !why.Same(w.reason) {
+	if why := s.SyncReason(); w.since.IsZero() || !why.HasSameCodeAndSubject(w.reason) {
 		return waitState{why, now}
 	}
 	return w

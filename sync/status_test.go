@@ -36,7 +36,7 @@ type notes struct {
 // log is the audit log of a service with a state folder of its own.
 func (n *notes) log(t *testing.T) *audit.Log {
 	t.Helper()
-	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), Tampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
+	l, err := audit.Open(audit.Config{State: statetest.Document(t, filepath.Join(t.TempDir(), "audit.json")), OnTampered: func(audit.Finding) {}, Write: func(_ context.Context, change func(audit.Tree) error) error {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if n.down.Load() {
@@ -153,7 +153,7 @@ func TestASuccessSaysWhetherTheCommitChangedAnything(t *testing.T) {
 	repaired.Report.Repairs = []controlplane.Repair{{Acted: true}}
 	repaired.Report.Repairs[0].Reason = because("it hangs")
 	refused.Planned.Plan.Changes[0].Effect, refused.Report.Outcomes[0].Acted = diff.Forbid, false
-	drifted := changing(&drift.Report{Known: true, Findings: []drift.Finding{{}}}, "w")
+	drifted := changing(&drift.Report{PreviouslyApplied: true, Findings: []drift.Finding{{}}}, "w")
 	answered := changing(&drift.Report{}, "w")
 	type said = map[string][]string
 	for _, c := range []struct {

@@ -24,7 +24,7 @@ func (r *repository) proposeUpgrades(ctx context.Context) {
 			commit, book := r.promotion.Head()
 			return commit, book.Rules
 		},
-		Order: r.promotion.DecideOrder, IsSettled: r.promotion.IsSettled, Leads: s.isActive, Log: r.log,
+		Order: r.promotion.DecideOrder, IsSettled: r.promotion.IsSettled, IsLeader: s.isActive, Log: r.log,
 	}
 	proposer.Run(ctx)
 }

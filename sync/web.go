@@ -55,8 +55,8 @@ func (s *Service) startWebServer() (stop func(), err error) {
 func (s *Service) WebHandler(hostNames ...string) http.Handler {
 	cfg := s.cfg.Web
 	return web.Handler(web.Config{
-		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), Public: cfg.PublicURL,
-		SignIn: cfg.SignIn, Check: s.RequestCheck, Names: slices.Concat(hostNames, cfg.HostNames),
+		Health: s.health, Board: s.board, Plans: s.plans, Metrics: s.metrics.Handler(), PublicURL: cfg.PublicURL,
+		SignIn: cfg.SignIn, Check: s.RequestCheck, HostNames: slices.Concat(hostNames, cfg.HostNames),
 		Pause: s.newPauseHandler((*state.Store).SetPause), Resume: s.newPauseHandler((*state.Store).Resume),
 	})
 }
@@ -83,7 +83,7 @@ func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Plan
 	if err != nil {
 		return
 	}
-	for _, copied := range facts.Copies {
+	for _, copied := range facts.Backups {
 		if copied.Backup.Known() && copied.Snapshot.Known() {
 			s.metrics.SetBackupTime(c.Name, copied.Etcd, slices.MaxFunc([]time.Time{copied.Backup.Value, copied.Snapshot.Value}, time.Time.Compare))
 		}
@@ -138,7 +138,7 @@ func (s *Service) withLinks(next commitstatus.Poster) commitstatus.Poster {
 	if s.cfg.Web.PublicURL == nil {
 		return next
 	}
-	return web.LinkingPoster{Next: next, Public: s.cfg.Web.PublicURL}
+	return web.LinkingPoster{Next: next, PublicURL: s.cfg.Web.PublicURL}
 }
 
 // publishPlan stores the page of a pull request's plan. It returns the public URLs of the plan for this cluster and of the plans

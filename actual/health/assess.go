@@ -217,7 +217,7 @@ func (a *assessment) checkEtcd() {
 	}
 }
 
-func hasUnresponsiveMember(n ControlPlaneNode) bool { return n.SilentIn != "" }
+func hasUnresponsiveMember(n ControlPlaneNode) bool { return n.UnresponsiveInEtcd != "" }
 
 func (a *assessment) hasWorkingNode() bool {
 	return slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
@@ -259,7 +259,7 @@ func (a *assessment) checkControlPlaneNodes() {
 		case !n.Leaving.IsZero():
 			finding = nodeDownFinding(n, "it is being taken out of service")
 		case hasUnresponsiveMember(n):
-			finding = nodeDownFinding(n, "its member of etcd "+n.SilentIn+" does not answer")
+			finding = nodeDownFinding(n, "its member of etcd "+n.UnresponsiveInEtcd+" does not answer")
 		default:
 			continue
 		}
@@ -360,11 +360,11 @@ func (a *assessment) checkSystemPods() {
 		}
 		finding := condition.Of(condition.SystemPodFailing, "why", describePod(f), "remedy", f.Remedy).WithSubject(subject(f.Pod.Workload))
 		switch {
-		case slices.ContainsFunc(a.findings[Degraded], finding.Same): // the workload is already reported
+		case slices.ContainsFunc(a.findings[Degraded], finding.HasSameCodeAndSubject): // the workload is already reported
 		case !a.isPodStarting(f, a.withSince(finding).Since):
-			a.pending = slices.DeleteFunc(a.pending, finding.Same)
+			a.pending = slices.DeleteFunc(a.pending, finding.HasSameCodeAndSubject)
 			a.addFinding(Degraded, finding)
-		case !slices.ContainsFunc(a.pending, finding.Same):
+		case !slices.ContainsFunc(a.pending, finding.HasSameCodeAndSubject):
 			a.addPending(finding)
 		}
 	}

@@ -192,7 +192,7 @@ func TestAFindingKeepsItsStartAndHasNoDialErrors(t *testing.T) {
 	unreachable(&o)
 	first := Assess(o, Report{})
 	o.At = noon.Add(time.Minute)
-	why := Assess(o, first).Why()
+	why := Assess(o, first).WorstFinding()
 	if want := "the Kubernetes API cannot be reached: list nodes: host unreachable"; why.Cause() != want || !why.Since.Equal(noon) {
 		t.Errorf("got %q since %s, want %q since noon", why.Cause(), why.Since, want)
 	}
@@ -210,7 +210,7 @@ func TestAStaleReportIsUnknown(t *testing.T) {
 // silence makes the etcd member of a control-plane node stop answering, while the others have quorum.
 func silence(node int) func(*Observation) {
 	return func(o *Observation) {
-		o.ControlPlane[node].SilentIn = o.Etcd[0].Name
+		o.ControlPlane[node].UnresponsiveInEtcd = o.Etcd[0].Name
 		o.Etcd[0].Healthy--
 		o.Etcd[0].Unreachable = "connection refused"
 	}

@@ -54,8 +54,8 @@ type ControlPlaneNode struct {
 	IsNew bool
 	// HasVolumes is true if all of the node's etcd volumes are attached to its instance.
 	HasVolumes bool
-	// SilentIn names an etcd cluster that has quorum, and whose member on this node does not answer.
-	SilentIn string
+	// UnresponsiveInEtcd names an etcd cluster that has quorum, and whose member on this node does not answer.
+	UnresponsiveInEtcd string
 }
 
 // An EtcdCluster is the observed state of one etcd cluster: main, events or cilium.

@@ -84,8 +84,8 @@ func IsAboutAccess(c condition.Condition) bool {
 	return slices.Contains([]condition.Code{condition.HealthNoAccess, condition.HealthStale, condition.ClusterUnreachable}, c.Code)
 }
 
-// Why returns the worst finding, or zero if there is none.
-func (r Report) Why() condition.Condition {
+// WorstFinding returns the worst finding, or zero if there is none.
+func (r Report) WorstFinding() condition.Condition {
 	if len(r.Findings) == 0 {
 		return condition.Condition{}
 	}
@@ -99,7 +99,7 @@ func (r Report) HasSameState(other Report) bool {
 
 // HasSameFindings reports whether both reports have the same state and findings, ignoring wording and times.
 func (r Report) HasSameFindings(other Report) bool {
-	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.Same)
+	return r.HasSameState(other) && slices.EqualFunc(r.Findings, other.Findings, condition.Condition.HasSameCodeAndSubject)
 }
 
 // Expire returns the report, or an unknown one if it is older than maxAge.
@@ -112,7 +112,7 @@ func (r Report) Expire(now time.Time, maxAge time.Duration) Report {
 
 // findSame returns the entry of list that is the same finding as c, or zero if there is none.
 func findSame(list []condition.Condition, c condition.Condition) condition.Condition {
-	if i := slices.IndexFunc(list, c.Same); i >= 0 {
+	if i := slices.IndexFunc(list, c.HasSameCodeAndSubject); i >= 0 {
 		return list[i]
 	}
 	return condition.Condition{}

@@ -36,8 +36,8 @@ type Group struct {
 	Version string
 	// Versions maps EC2 instance IDs to the launch template versions that they were launched from.
 	Versions map[string]string
-	// Last has the group's most recent activities, newest first, up to [maxActivities].
-	Last []Activity
+	// RecentActivities has the group's most recent activities, newest first, up to [maxActivities].
+	RecentActivities []Activity
 }
 
 // IsPinned reports whether the group uses a fixed launch template version number.
@@ -82,7 +82,7 @@ func ReadGroups(ctx context.Context, api GroupReader, cluster string) ([]Group, 
 func convertGroup(g asgtypes.AutoScalingGroup, recent []Activity) Group {
 	out := Group{
 		Ref:     topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(g.AutoScalingGroupName)},
-		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, Last: recent,
+		Desired: int(aws.ToInt32(g.DesiredCapacity)), Versions: map[string]string{}, RecentActivities: recent,
 	}
 	if spec := awsapi.LaunchTemplateOf(g); spec != nil {
 		out.Version = cmp.Or(aws.ToString(spec.Version), topology.DefaultVersion)

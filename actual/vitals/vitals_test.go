@@ -63,7 +63,7 @@ func TestGroupsTellTheirPinAndWhatTheyDidLast(t *testing.T) {
 	ref := func(name string) topology.Ref { return topology.Ref{Kind: topology.KindAutoScalingGroup, Name: name} }
 	want := []Group{
 		{Ref: ref("mixed"), Version: "$Default", Versions: map[string]string{}},
-		{Ref: ref("nodes"), Desired: 3, Version: "7", Versions: map[string]string{"i-1": "6"}, Last: []Activity{
+		{Ref: ref("nodes"), Desired: 3, Version: "7", Versions: map[string]string{"i-1": "6"}, RecentActivities: []Activity{
 			{Description: "Launching", Message: "no capacity", Failed: true, Began: moment, Ended: moment},
 			{Description: "Launching", Began: moment.Add(-time.Hour)},
 			{Description: "Terminating", Failed: true, Began: moment.Add(-2 * time.Hour), Ended: moment},

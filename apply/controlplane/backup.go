@@ -30,7 +30,7 @@ type Snapshots interface {
 // A Backup is one snapshot of an etcd volume that this service took.
 type Backup struct {
 	ID, Etcd string
-	Begun    time.Time
+	Started  time.Time
 	State    BackupState
 	// Progress and Message are as reported by EC2.
 	Progress, Message string
@@ -54,7 +54,7 @@ const (
 func (all Backups) Summarize(etcd string, now time.Time, maxAge time.Duration) rollout.Backup {
 	state := rollout.Backup{Etcd: etcd}
 	for _, b := range all {
-		age := now.Sub(b.Begun)
+		age := now.Sub(b.Started)
 		if b.Etcd != etcd || age > maxAge {
 			continue
 		}
@@ -64,7 +64,7 @@ func (all Backups) Summarize(etcd string, now time.Time, maxAge time.Duration) r
 		case b.State == BackupPending && state.Pending == "":
 			state.Pending = fmt.Sprintf("%s of %s is done", cmp.Or(b.Progress, "0%"), b.ID)
 		case b.State == BackupFailed && age < snapshotRetryDelay:
-			state.Lack = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(snapshotRetryDelay))
+			state.NoSourceReason = fmt.Sprintf("AWS failed with %s (%s); it is tried again after %s", b.ID, b.Message, printable.Duration(snapshotRetryDelay))
 		}
 	}
 	return state
@@ -110,10 +110,10 @@ func (s Status) backupStates(all Backups, leaving Node, now time.Time) []rollout
 	var states []rollout.Backup
 	for _, m := range leaving.Members {
 		state := all.Summarize(m.Etcd, now, cmp.Or(s.rolling[leaving.Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
-		if from, ok := s.findSnapshotSource(m.Etcd, leaving); ok && state.Lack == "" {
-			state.From = from.Name
-		} else if state.Lack == "" {
-			state.Lack = "no member of it is a healthy voter"
+		if from, ok := s.findSnapshotSource(m.Etcd, leaving); ok && state.NoSourceReason == "" {
+			state.SourceMember = from.Name
+		} else if state.NoSourceReason == "" {
+			state.NoSourceReason = "no member of it is a healthy voter"
 		}
 		states = append(states, state)
 	}

@@ -11,12 +11,12 @@ import (
 
 func TestAFailedSnapshotIsTriedAgainLater(t *testing.T) {
 	begun := time.Date(2026, 8, 6, 12, 0, 0, 0, time.UTC)
-	failed := Backups{{ID: "snap-1", Etcd: "main", Begun: begun, State: BackupFailed, Message: "no key"}}
-	if s := failed.Summarize("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.Lack == "" {
+	failed := Backups{{ID: "snap-1", Etcd: "main", Started: begun, State: BackupFailed, Message: "no key"}}
+	if s := failed.Summarize("main", begun, topology.DefaultSnapshotMaxAge); s.Fresh || s.Pending != "" || s.NoSourceReason == "" {
 		t.Errorf("a failed one is %+v", s)
 	}
-	if s := failed.Summarize("main", begun.Add(snapshotRetryDelay), topology.DefaultSnapshotMaxAge); s.Lack != "" {
-		t.Errorf("it still says %q", s.Lack)
+	if s := failed.Summarize("main", begun.Add(snapshotRetryDelay), topology.DefaultSnapshotMaxAge); s.NoSourceReason != "" {
+		t.Errorf("it still says %q", s.NoSourceReason)
 	}
 }
 

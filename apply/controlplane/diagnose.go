@@ -16,32 +16,33 @@ func (r *Run) GroupRepairFacts(group topology.AutoScalingGroup, live Group) repa
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
 	marks := r.ReadMarks(group.Ref(), live.Marks)
 	return repair.Group{
-		Ref: group.Ref(), Now: r.Now(), Limit: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
-		Made:    repair.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
-		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, Rolls: r.isAboutToRoll(group, marks),
+		Ref: group.Ref(), Now: r.Now(), ReadyWithin: r.Rolling[group.Ref()].RecoveryLimit(), Digest: r.Digest, Marks: marks,
+		Spec:    repair.InstanceSpec{InstanceType: template.InstanceType, Image: template.Image, InstanceGroup: group.Tags[topology.TagGroup]},
+		Desired: live.Desired, Deleting: live.Deleting, Suspended: live.Suspended, Pinned: live.Pinned, RolloutPending: r.isAboutToRoll(group, marks),
 		Health: r.Validator.Health(group.Ref()), RetryID: RetryHalt(r.Confirmations, group.Ref(), marks.Halt).ID,
 	}
 }
 
-// gatherRepairFacts returns the input for [repair.Node.Judge]. It makes additional AWS calls only for a node that has a problem.
+// gatherRepairFacts returns the input for [repair.Node.NextAction]. It makes additional AWS calls only for a node that has a
+// problem.
 func (r *Run) gatherRepairFacts(ctx context.Context, s Status, n Node) (repair.Node, error) {
 	live := s.facts.Groups[n.Group.Name]
 	facts := repair.Node{
-		Group: r.GroupRepairFacts(n.wanted, live), Zone: n.Zone, Others: s.describeOtherVersions(n), Missing: s.nodeProblems(n), Witnesses: n.witnesses,
+		Group: r.GroupRepairFacts(n.wanted, live), Zone: n.Zone, OtherVersions: s.describeOtherVersions(n), Problems: s.nodeProblems(n), HealthChecks: n.healthChecks,
 	}
 	if r.transferState(n).Failure.Code != "" {
-		facts.Rolls = false // the rollout has given up on this node, so it is repaired like any other
+		facts.RolloutPending = false // the rollout has given up on this node, so it is repaired like any other
 	}
 	for _, i := range live.activeInstances() {
 		instance := s.facts.Instances[i.ID].Instance
 		instance.ID = i.ID // only the ID is known of an instance that is not running
 		facts.Instances = append(facts.Instances, instance)
 	}
-	if len(facts.Missing) == 0 {
+	if len(facts.Problems) == 0 {
 		return facts, nil
 	}
-	facts.Starts = n.hasVolumes()
-	facts.Joins = s.isWaitingToJoin(n)
+	facts.HasVolumes = n.hasVolumes()
+	facts.WaitsToJoin = s.isWaitingToJoin(n)
 	facts.Members = len(n.Members)
 	facts.Unhealthy = s.unhealthyMembers(n)
 	for _, m := range n.Members {
@@ -54,11 +55,11 @@ func (r *Run) gatherRepairFacts(ctx context.Context, s Status, n Node) (repair.N
 func (f Facts) volumeFacts(ref topology.Ref, group Group) repair.Volume {
 	volume := repair.Volume{Ref: ref, ID: f.Volumes[ref].ID}
 	for _, a := range f.Volumes[ref].Attachments {
-		volume.Holder = a.Instance
+		volume.AttachedTo = a.Instance
 		volume.Attachment = a.State
-		volume.Attached = a.Since
+		volume.AttachedAt = a.Since
 	}
-	volume.Ending = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == volume.Holder && !repair.IsActiveLifecycle(i.Lifecycle) })
+	volume.InstanceTerminating = slices.ContainsFunc(group.Instances, func(i GroupInstance) bool { return i.ID == volume.AttachedTo && !repair.IsActiveLifecycle(i.Lifecycle) })
 	return volume
 }
 
@@ -90,11 +91,11 @@ func (r *Run) addFailureDetails(ctx context.Context, facts *repair.Node) (err er
 		return err
 	}
 	for i, v := range facts.Volumes {
-		onOwnInstance := len(facts.Instances) == 1 && v.Holder == facts.Instances[0].ID
-		if v.Holder == "" || v.Ending || onOwnInstance {
+		onOwnInstance := len(facts.Instances) == 1 && v.AttachedTo == facts.Instances[0].ID
+		if v.AttachedTo == "" || v.InstanceTerminating || onOwnInstance {
 			continue
 		}
-		if facts.Volumes[i].HolderState, facts.Volumes[i].HolderEnded, err = r.Reader.DescribeState(ctx, v.Holder); err != nil {
+		if facts.Volumes[i].InstanceState, facts.Volumes[i].ShutdownBegan, err = r.Reader.DescribeState(ctx, v.AttachedTo); err != nil {
 			return err
 		}
 	}
@@ -109,7 +110,7 @@ func (s Status) unhealthyMembers(n Node) []repair.Member {
 			if slices.Contains(r.Listed, m.Name) && m.Health == quorum.Unhealthy && n.hostsMember(r.Name, m.Name) {
 				// A replacement member has the same name, and does not answer until etcd-manager has removed the member that
 				// raised the alarm. It must not be mistaken for the corrupt one.
-				isBooting := r.Silent[m.Name] && s.At.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit()
+				isBooting := r.Unresponsive[m.Name] && s.At.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit()
 				corrupt := slices.Contains(r.Corrupt, m.Name) && !isBooting
 				hosted := n.Members[slices.IndexFunc(n.Members, func(own Member) bool { return own.Etcd == r.Name })]
 				members = append(members, repair.Member{Etcd: r.Name, Name: m.Name, Volume: s.facts.Volumes[hosted.Volume].ID, Corrupt: corrupt})

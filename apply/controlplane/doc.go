@@ -9,7 +9,7 @@
 //     into a permit for a disruptive AWS call.
 //  4. replace.go replaces a node, one move at a time. Package rollout chooses the next move, moves.go executes it, backup.go
 //     takes snapshots, and leadership.go transfers etcd leadership.
-//  5. repair.go repairs broken nodes. Package repair chooses the action, diagnose.go gathers its input, and witness.go runs
+//  5. repair.go repairs broken nodes. Package repair chooses the action, diagnose.go gathers its input, and healthcheck.go runs
 //     independent health checks of an instance.
 //  6. halt.go halts and rolls back a failed rollout. release.go returns nodes to service and finishes replacements.
 //     irreversible.go handles steps that cannot be rolled back. member.go removes a node whose members get new volumes.

@@ -30,10 +30,10 @@ type Group struct {
 	Instances []GroupInstance
 	// Marks are the tags in which Quorate records rollouts and repairs of the group.
 	Marks topology.Tags
-	// Templated is set if the group uses a launch template. Pinned is the version that it launches.
-	Templated bool
-	Pinned    string
-	Desired   int
+	// UsesLaunchTemplate is set if the group uses a launch template. Pinned is the version that it launches.
+	UsesLaunchTemplate bool
+	Pinned             string
+	Desired            int
 	// Deleting is set while the group is being deleted, and Suspended while its Launch process is suspended.
 	Deleting, Suspended bool
 }
@@ -53,8 +53,8 @@ type Instance struct {
 	Address netip.Addr
 	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
-	// Timed reports that the instance has the tag that says how long it took to become ready.
-	Timed bool
+	// HasReadyAfterTag reports that the instance has the tag that says how long it took to become ready.
+	HasReadyAfterTag bool
 	// Transfers are the attempts to move etcd leadership off it.
 	Transfers TransferAttempts
 	// EtcdVersions is the value of [topology.TagEtcdVersions]; empty without the tag.
@@ -115,7 +115,7 @@ func (s Status) checkInstance(n *Node) {
 	n.Address = instance.Address
 	n.Launched = instance.Launched
 	n.Leaving = instance.Leaving
-	n.hasReadyAfterTag = instance.Timed
+	n.hasReadyAfterTag = instance.HasReadyAfterTag
 	n.transfers = instance.Transfers
 	if live[0].Lifecycle != "InService" || live[0].Health != "Healthy" {
 		state := fmt.Sprintf("%s and %s, not yet in service", live[0].Lifecycle, live[0].Health)
@@ -196,7 +196,7 @@ func (s Status) setBalancerStates() {
 		n := &s.Nodes[i]
 		for _, ref := range balancersOf(n.wanted) {
 			state := s.facts.Targets[ref][n.Instance]
-			balancer := rollout.Balancer{Name: ref.String(), State: rollout.Registered, Serves: state == TargetHealthy, Others: s.countOtherHealthyTargets(ref, *n)}
+			balancer := rollout.Balancer{Name: ref.String(), State: rollout.Registered, Healthy: state == TargetHealthy, HealthyInOtherZones: s.countOtherHealthyTargets(ref, *n)}
 			switch state {
 			case "":
 				balancer.State = rollout.Deregistered

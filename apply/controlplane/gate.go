@@ -32,7 +32,7 @@ func (s Status) CheckRemoval(group topology.Ref) quorum.Verdict {
 		r.InProgress = inProgress
 		verdicts = append(verdicts, quorum.Decide(r.Cluster, func(m quorum.Member) bool { return candidate.hostsMember(r.Name, m.Name) }))
 	}
-	verdict := quorum.All(verdicts...)
+	verdict := quorum.Strictest(verdicts...)
 	if verdict.Answer != quorum.Proceed && s.isOnlyNode(candidate) {
 		return s.applyDowntimePolicy(verdict, candidate)
 	}
@@ -69,7 +69,7 @@ func (s Status) etcdUpgradeInProgress() condition.Condition {
 // Kubernetes readiness, and the candidate may be why Kubernetes does not answer.
 func (s Status) canIgnoreNotReady(other, candidate Node) bool {
 	unhealthy := len(candidate.Faults) > 0 || candidate.isNotReadyInKubernetes()
-	return len(other.Missing)+len(s.memberProblems(other)) == 0 && unhealthy
+	return len(other.FailedChecks)+len(s.memberProblems(other)) == 0 && unhealthy
 }
 
 // isOnlyNode reports whether n is the only control-plane node, and hosts the only member of every etcd cluster.
@@ -149,8 +149,8 @@ func (s Status) CheckWorkersMayRoll(now time.Time) error {
 	return condition.Wait(s.addTiming(condition.Of(condition.WorkersFollow, "zone", n.Zone, "why", n.NotReady[0]), n, now))
 }
 
-// Recovering returns a condition for each node that is not ready, with all its problems and the age of its instance.
-func (s Status) Recovering(now time.Time) []condition.Condition {
+// NotReadyConditions returns a condition for each node that is not ready, with all its problems and the age of its instance.
+func (s Status) NotReadyConditions(now time.Time) []condition.Condition {
 	var reasons []condition.Condition
 	for _, n := range s.Nodes {
 		if n.Ready() {

@@ -22,8 +22,8 @@ type Groups interface {
 	// Mark writes a mark as a tag on a group, and Unmark removes such tags. The tags are not propagated to instances.
 	Mark(ctx context.Context, group, key string, value repair.Mark) error
 	Unmark(ctx context.Context, group string, keys []string) error
-	// KeepBootFiles saves the group's current boot files, so that it can roll back to that launch template version.
-	KeepBootFiles(ctx context.Context, group topology.Ref, version string) error
+	// ArchiveBootFiles saves the group's current boot files, so that it can roll back to that launch template version.
+	ArchiveBootFiles(ctx context.Context, group topology.Ref, version string) error
 	// UpdateGroup writes the group's desired settings, and pins it to the desired launch template.
 	UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error
 	// RollBack pins a group to the last launch template version that worked.
@@ -35,7 +35,7 @@ type Groups interface {
 // BeginGroupRollout must be called before a rollout changes a group. It returns an error while the cluster is halted or paused, or if an
 // irreversible rollout is not confirmed. Otherwise it records the group's current launch template version for a rollback.
 func (r *Run) BeginGroupRollout(ctx context.Context, group topology.AutoScalingGroup) error {
-	if err := r.MayRoll(); err != nil {
+	if err := r.CheckRolloutAllowed(); err != nil {
 		return err
 	}
 	return r.BeginGroupRolloutDespiteHalt(ctx, group)
@@ -55,18 +55,18 @@ func (r *Run) BeginGroupRolloutDespiteHalt(ctx context.Context, group topology.A
 	if r.isBlockedByPause(group, marks) {
 		return r.PauseError()
 	}
-	if !live.Templated || !r.Plan.Change(group.Ref()).ChangesTemplateVersion() && marks.From.Set() {
+	if !live.UsesLaunchTemplate || !r.Plan.Change(group.Ref()).ChangesTemplateVersion() && marks.RolledFrom.IsSet() {
 		return nil
 	}
-	return r.recordRollout(ctx, group, live.Pinned, marks.From)
+	return r.recordRollout(ctx, group, live.Pinned, marks.RolledFrom)
 }
 
-// MayRoll returns a [*condition.WaitError] if no rollout may proceed in this run. It also reads the halt marks from planning, so
-// that a halt counts even if its group could not be observed.
-func (r *Run) MayRoll() error {
+// CheckRolloutAllowed returns a [*condition.WaitError] if no rollout may proceed in this run. It also reads the halt marks from
+// planning, so that a halt counts even if its group could not be observed.
+func (r *Run) CheckRolloutAllowed() error {
 	reason := r.haltReason
 	for _, group := range slices.SortedFunc(maps.Keys(r.Marks), topology.CompareRefs) {
-		if halt := r.ReadMarks(group, r.Marks[group]).Halt; reason.Code == "" && halt.Set() {
+		if halt := r.ReadMarks(group, r.Marks[group]).Halt; reason.Code == "" && halt.IsSet() {
 			reason = condition.Of(condition.RollStillHalted, "group", group, "confirm", RetryHalt(r.Confirmations, group, halt).ID)
 		}
 	}
@@ -91,7 +91,7 @@ func (r *Run) blockRolloutsIfHalted(j RepairDecision) {
 	switch {
 	case j.Advice.Verb == repair.Halt:
 		r.blockRollouts(j.Advice.Reason)
-	case j.Facts.Marks.Halt.Set():
+	case j.Facts.Marks.Halt.IsSet():
 		r.blockRollouts(j.Advice.Reason)
 		r.halted = true
 	}
@@ -121,8 +121,8 @@ func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
 	if marks.Halt == in.EndedHalts[group] {
 		marks.Halt = repair.Mark{}
 	}
-	if marks.Ended.Digest != in.Digest {
-		marks.Ended = repair.Mark{}
+	if marks.Terminated.Digest != in.Digest {
+		marks.Terminated = repair.Mark{}
 	}
 	return marks
 }
@@ -172,9 +172,9 @@ func (r *Run) isBlockedByPause(group topology.AutoScalingGroup, marks repair.Mar
 	if r.Paused.Code == "" {
 		return false
 	}
-	if marks.From.Set() { // a new template, or replacing the new instance, would be a later commit's rollout
+	if marks.RolledFrom.IsSet() { // a new template, or replacing the new instance, would be a later commit's rollout
 		old, _ := r.outdatedInstance(group.Ref())
-		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).ChangesTemplateVersion() || old.Launched.After(marks.From.At))
+		return group.Role == topology.ControlPlane && (r.Plan.Change(group.Ref()).ChangesTemplateVersion() || old.Launched.After(marks.RolledFrom.At))
 	}
 	return group.Role == topology.ControlPlane || r.Plan.Change(group.Ref()).ChangesTemplateVersion()
 }
@@ -182,11 +182,11 @@ func (r *Run) isBlockedByPause(group topology.AutoScalingGroup, marks repair.Mar
 // checkHaltAndPause returns a [*condition.WaitError] if the node may not be replaced now: the cluster is halted, or it was
 // paused before the group's rollout began, or the node was set aside during the pause.
 func (p *replacement) checkHaltAndPause() error {
-	if err := p.MayRoll(); err != nil || p.node.Group.IsZero() {
+	if err := p.CheckRolloutAllowed(); err != nil || p.node.Group.IsZero() {
 		return err
 	}
-	setAside := p.Paused.Code != "" && p.node.kubeNode.SetAside && !p.facts.Leaving
-	if setAside || p.isBlockedByPause(p.group, repair.ParseMarks(p.status.facts.Groups[p.group.Name].Marks)) {
+	postponed := p.Paused.Code != "" && p.node.kubeNode.DrainPostponed && !p.facts.Leaving
+	if postponed || p.isBlockedByPause(p.group, repair.ParseMarks(p.status.facts.Groups[p.group.Name].Marks)) {
 		return p.PauseError()
 	}
 	return nil
@@ -194,7 +194,7 @@ func (p *replacement) checkHaltAndPause() error {
 
 // isAboutToRoll reports whether the plan replaces the group's instances, and neither a halt nor a pause blocks that.
 func (r *Run) isAboutToRoll(group topology.AutoScalingGroup, marks repair.Marks) bool {
-	halted := marks.Halt.Set() || r.MayRoll() != nil
+	halted := marks.Halt.IsSet() || r.CheckRolloutAllowed() != nil
 	replaces := r.Plan.Change(group.Ref()).Effect == diff.Roll || r.Plan.ReplacesMembersOf(group.Ref())
 	return replaces && !halted && !r.isBlockedByPause(group, marks)
 }

@@ -15,7 +15,7 @@ import (
 func (s *scene) halt() {
 	s.t.Helper()
 	s.works["2"] = false
-	s.reach(func() bool { return s.marks("a").Halt.Set() })
+	s.reach(func() bool { return s.marks("a").Halt.IsSet() })
 }
 
 func (s *scene) wantVersions(a, b, c string) {
@@ -43,7 +43,7 @@ func TestAHaltIsRecordedAtTheLimitAndBeforeAnythingIsUndone(t *testing.T) {
 		s.pace.ReadyWithin = setting
 		s.halt()
 		a := s.sites["a"]
-		want := repair.Mark{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", Good: "1", Image: "ami-2"}
+		want := repair.Mark{At: a.launched.Add(limit), Instance: "i-4a", Version: "2", LastGoodVersion: "1", Image: "ami-2"}
 		if got := s.marks("a").Halt; got.String() != want.String() || a.pinned != "2" {
 			t.Errorf("the tag is %q with version %s pinned, want %q", got, a.pinned, want)
 		}
@@ -115,7 +115,7 @@ func TestADeadNodeIsRepairedWhicheverGroupHaltedTheRoll(t *testing.T) {
 	for _, halted := range []string{"a", "c", "workers"} {
 		t.Run(halted, func(t *testing.T) {
 			s := newScene(t, "2")
-			tags := topology.Tags{topology.TagHalted: repair.Mark{Digest: s.digest, At: noon, Version: "2", Good: "1"}.String()}
+			tags := topology.Tags{topology.TagHalted: repair.Mark{Digest: s.digest, At: noon, Version: "2", LastGoodVersion: "1"}.String()}
 			if site, found := s.sites[halted]; found {
 				site.marks = tags
 			}
@@ -161,7 +161,7 @@ func TestWhenTheRollOfAGroupMayBegin(t *testing.T) {
 				r.Plan.Changes = []diff.Change{{Ref: groupIn("a"), Effect: diff.Roll, Fields: []diff.FieldChange{{Path: "template"}}}}
 			}
 			err := r.BeginGroupRollout(t.Context(), topology.AutoScalingGroup{Name: groupIn("a").Name, Role: c.role})
-			if from := s.marks("a").From.Version; reasonOf(err).Code != c.waits || from != c.wantFrom {
+			if from := s.marks("a").RolledFrom.Version; reasonOf(err).Code != c.waits || from != c.wantFrom {
 				t.Errorf("outcome %v and way back %q, want %q and %q", err, from, c.waits, c.wantFrom)
 			}
 		})

@@ -45,7 +45,7 @@ func (r *Run) initialStatus(ctx context.Context) (Status, error) {
 	if r.seen != nil {
 		return *r.seen, nil
 	}
-	return r.Check(ctx)
+	return r.ObserveNow(ctx)
 }
 
 // isIrreversible reports whether the rollout of a group cannot be undone once it has launched an instance.
@@ -73,8 +73,8 @@ func (r *Run) recordRollout(ctx context.Context, group topology.AutoScalingGroup
 		return err
 	}
 	switch {
-	case !from.Set(), from.Version == pinned && (irreversible || from.Irreversible): // the earlier rollout left nothing behind
-		if err := r.Writer.KeepBootFiles(ctx, group.Ref(), pinned); err != nil {
+	case !from.IsSet(), from.Version == pinned && (irreversible || from.Irreversible): // the earlier rollout left nothing behind
+		if err := r.Writer.ArchiveBootFiles(ctx, group.Ref(), pinned); err != nil {
 			return err
 		}
 		from = repair.Mark{At: r.Now(), Version: pinned, Limit: r.Rolling[group.Ref()].ReadyWithin}

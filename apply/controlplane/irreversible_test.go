@@ -43,7 +43,7 @@ func TestOnlyAnIrreversibleStepThatHasNotBegunWaitsForConfirmation(t *testing.T)
 
 func (s *scene) wantHaltWithoutRollback(letter string) {
 	s.t.Helper()
-	s.reach(func() bool { return s.marks(letter).Halt.Set() })
+	s.reach(func() bool { return s.marks(letter).Halt.IsSet() })
 	broken := s.sites[letter].id
 	reason := reasonOf(s.minutes(30))
 	if site := s.sites[letter]; site.id != broken || site.pinned != "2" || !strings.Contains(reason.WithRemedy(), "fix forward") {
@@ -62,7 +62,7 @@ func TestAnUpgradeMakesARolloutInProgressIrreversible(t *testing.T) {
 	s.halfway()
 	s.version, s.adjust = "3", upgradesKubernetes
 	s.minutes(1)
-	if from := s.marks("a").From; !from.Irreversible || from.Version != "1" {
+	if from := s.marks("a").RolledFrom; !from.Irreversible || from.Version != "1" {
 		t.Errorf("the tag is %q", from)
 	}
 }

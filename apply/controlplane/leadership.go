@@ -82,7 +82,7 @@ func (r *Run) transferAttempts(n Node) TransferAttempts {
 // now, or if the node leads no etcd cluster.
 func (r *Run) transferState(n Node) rollout.Transfer {
 	attempts := r.transferAttempts(n)
-	led := strings.Join(n.Leads(), " and ")
+	led := strings.Join(n.LedEtcdClusters(), " and ")
 	if attempts.Count == 0 || led == "" {
 		return rollout.Transfer{}
 	}
@@ -90,7 +90,7 @@ func (r *Run) transferState(n Node) rollout.Transfer {
 	if attempts.Count >= maxTransferAttempts {
 		detail := condition.Long{Whole: fmt.Sprintf(" (%s), so the node in %s stays in service", why, n.Zone)}
 		retry, _ := n.RetryTransfer(r.Confirmations)
-		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.Leads()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
+		failure := condition.Of(condition.EtcdLeaderStuck, "etcd", n.LedEtcdClusters()[0], "count", attempts.Count, "detail", detail, "instance", n.Instance, "confirm", retry.ID)
 		return rollout.Transfer{Failure: failure.WithSince(attempts.Last)}
 	}
 	next := attempts.Last.Add(transferBackoff << (attempts.Count - 1))
@@ -110,7 +110,7 @@ func (p *replacement) transferLeadership(ctx context.Context) error {
 	previous := p.transferAttempts(p.node).Count
 	attempts := TransferAttempts{Count: previous + 1, Last: p.Now()}
 	record := func() error {
-		if !p.facts.Leads || p.facts.Downtime {
+		if !p.facts.HostsLeader || p.facts.Downtime {
 			return nil // there is nothing to transfer, unless an election has just happened
 		}
 		p.result.Acted = true

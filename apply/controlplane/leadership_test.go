@@ -84,7 +84,7 @@ func TestWhatResumesARolloutAfterFailedTransfers(t *testing.T) {
 	for name, remedy := range map[string]func(*scene){
 		"a confirmed retry": func(s *scene) {
 			retry, _ := s.status(s.next()).Nodes[2].RetryTransfer(confirm.Scope{})
-			s.adjust = func(r *Run) { r.Confirmations.Given = []string{retry.ID} }
+			s.adjust = func(r *Run) { r.Confirmations.ConfirmationIDs = []string{retry.ID} }
 			s.fails = nil
 		},
 		"leadership is moved by hand": func(s *scene) { s.leader = "a" },

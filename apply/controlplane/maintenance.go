@@ -101,8 +101,8 @@ type maintenanceRun struct {
 }
 
 // Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], and makes no call if
-// nothing is due. repairs reports on the NOSPACE alarms that were found. Afterwards [Run.Seen] returns the status after the last
-// action.
+// nothing is due. repairs reports on the NOSPACE alarms that were found. Afterwards [Run.InitialStatus] returns the status
+// after the last action.
 func (r *Run) Maintain(ctx context.Context) (done Maintenance, repairs []Repair) {
 	if r.seen == nil || r.Maintainer == nil {
 		return done, nil
@@ -136,7 +136,7 @@ func firstReason(reasons ...condition.Condition) condition.Condition {
 // runRoutineMaintenance compacts and defragments one etcd cluster as needed. It returns the reason if it could not finish.
 func (m *maintenanceRun) runRoutineMaintenance(ctx context.Context, etcd string) condition.Condition {
 	// kube-apiserver compacts every five minutes. This is for churn that would fill the quota before it does.
-	size := m.status.etcdReport(etcd).Largest()
+	size := m.status.etcdReport(etcd).WorstSize()
 	grown := size.Percent(size.InUse-m.Policy.Compacted[etcd]) >= compactAgainPercent
 	if m.Policy.Threshold > 0 && size.Percent(size.InUse) >= etcdclient.WarnPercent && grown {
 		if reason := m.compactHistory(ctx, etcd, disruption.Start); reason.Code != "" {
@@ -154,7 +154,7 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 		return m.Policy.Hold
 	}
 	for _, marks := range m.Marks {
-		if repair.ParseMarks(marks).From.Set() {
+		if repair.ParseMarks(marks).RolledFrom.IsSet() {
 			return condition.Of(condition.EtcdDefragWaits, "etcd", etcd, "why", "a rollout is in progress")
 		}
 	}
@@ -265,7 +265,7 @@ func (m *maintenanceRun) recordAction(ctx context.Context, action MaintenanceAct
 }
 
 func (m *maintenanceRun) refreshStatus(ctx context.Context) condition.Condition {
-	s, err := m.Check(ctx)
+	s, err := m.ObserveNow(ctx)
 	if err != nil {
 		return condition.Of(condition.ControlPlaneNoAnswer, "why", err)
 	}

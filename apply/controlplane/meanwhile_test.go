@@ -23,7 +23,7 @@ func TestTheGateKnowsOfAZoneThatFailedWhileAWitnessWasSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.sites["a"].dead = true
-		s, err := w.run("1", func(r *Run) { r.Reader = throttled{w} }).Check(t.Context())
+		s, err := w.run("1", func(r *Run) { r.Reader = throttled{w} }).ObserveNow(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

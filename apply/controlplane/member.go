@@ -29,14 +29,14 @@ func (r *Run) RemoveNode(ctx context.Context, group topology.AutoScalingGroup, r
 	if err != nil {
 		return Result{}, err
 	}
-	if err := errors.Join(r.FinishReplacements(ctx, s), r.ReleaseAllBut(ctx, s, group.Ref())); err != nil {
+	if err := errors.Join(r.FinishReplacements(ctx, s), r.ReturnToServiceExcept(ctx, s, group.Ref())); err != nil {
 		return Result{}, err
 	}
 	p := &replacement{Run: r, group: group, remove: remove}
-	p.facts.Settled = true // the group is changed only after its instance is gone
+	p.facts.GroupUpdated = true // the group is changed only after its instance is gone
 	p.facts.Zone = s.findNode(group.Ref()).Zone
 	p.updateFacts(s)
-	if err := r.MayRoll(); err != nil {
+	if err := r.CheckRolloutAllowed(); err != nil {
 		if p.facts.Leaving {
 			err = errors.Join(r.returnToService(ctx, p.node), err)
 		}
@@ -112,7 +112,7 @@ func (s Status) assumeDown(group topology.Ref) Status {
 
 // adjustFactsForRemoval adapts the rollout facts to a node whose etcd members get new volumes.
 func (p *replacement) adjustFactsForRemoval() {
-	works := slices.ContainsFunc(p.node.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.Leads })
+	works := slices.ContainsFunc(p.node.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.IsLeader })
 	p.facts.Down = !works
 	p.facts.Repair = p.facts.Unhealthy
 	if p.facts.Down {

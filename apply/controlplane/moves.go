@@ -25,12 +25,12 @@ type Remover interface {
 	// Deregister removes an instance from a load balancer, and Register adds it again.
 	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
 	Register(ctx context.Context, balancer topology.Ref, instance string) error
-	// DrainNode performs one step of a drain, and returns what remains. Release undoes the drain and returns the node to
+	// DrainNode performs one step of a drain, and returns what remains. Uncordon undoes the drain and returns the node to
 	// service.
 	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
-	Release(ctx context.Context, node kube.Node) error
-	// SetAside is Release for a node that could not be drained. It also records that on the node.
-	SetAside(ctx context.Context, node kube.Node) error
+	Uncordon(ctx context.Context, node kube.Node) error
+	// PostponeDrain is Uncordon for a node that could not be drained. It also records that on the node.
+	PostponeDrain(ctx context.Context, node kube.Node) error
 	// Terminate terminates an instance; its group launches another.
 	Terminate(ctx context.Context, instance string) error
 	// CompleteHooks releases the drained instances of a group that wait at its termination hook.
@@ -57,11 +57,11 @@ func (p *replacement) executeMove(ctx context.Context, verb rollout.Verb) error 
 	case rollout.Drain:
 		return p.drainNode(ctx)
 	case rollout.TransferLeadership:
-		p.facts.HandedOver = true
+		p.facts.TransferAttempted = true
 		return p.transferLeadership(ctx)
-	case rollout.CheckAgain:
+	case rollout.RecheckGate:
 		// Draining takes minutes, in which another instance may have failed.
-		p.facts.Sure = true
+		p.facts.GateRechecked = true
 		if err := p.RequireLaunchable(ctx, p.group); err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (p *replacement) executeMove(ctx context.Context, verb rollout.Verb) error 
 		if err := p.returnToService(ctx, p.node); err != nil {
 			return err
 		}
-		why := p.facts.Closed
+		why := p.facts.GateReason
 		if p.facts.LeaderStuck() {
 			why = p.facts.Transfer.Failure
 		}
@@ -91,7 +91,7 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 		return err
 	}
 	p.result.Acted = true
-	p.facts.Settled = true
+	p.facts.GroupUpdated = true
 	return p.Writer.UpdateGroup(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.group)
 }
 
@@ -99,7 +99,7 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 func (p *replacement) takeBackups(ctx context.Context) error {
 	for i := range p.facts.Backups {
 		b := &p.facts.Backups[i]
-		if b.Fresh || b.Pending != "" || b.From == "" {
+		if b.Fresh || b.Pending != "" || b.SourceMember == "" {
 			continue
 		}
 		p.result.Acted = true
@@ -144,7 +144,7 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	}
 	p.facts.Node.Drained = true
 	if !p.drainProgress.IsDrained() {
-		p.facts.Node.Left = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
+		p.facts.Node.RemainingPods = p.drainProgress.WaitCondition(p.facts.ID, p.facts.Zone)
 	}
 	if p.Paused.Code == "" || p.broken != nil || !p.drainProgress.IsStuck() {
 		return nil
@@ -154,7 +154,7 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if err := p.returnToService(ctx, p.node); err != nil {
 		return err
 	}
-	return cmp.Or(p.Remover.SetAside(ctx, p.node.kubeNode), condition.Wait(p.Paused))
+	return cmp.Or(p.Remover.PostponeDrain(ctx, p.node.kubeNode), condition.Wait(p.Paused))
 }
 
 // terminateInstance terminates the instance, or calls p.remove if that is set. For a repair it first records the termination on
@@ -172,6 +172,6 @@ func (p *replacement) terminateInstance(ctx context.Context) error {
 	} else {
 		err = p.Remover.Terminate(ctx, p.facts.ID)
 	}
-	p.facts.Ended = err == nil
+	p.facts.Terminated = err == nil
 	return err
 }

@@ -56,7 +56,7 @@ func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
 // History that is not compacted yet counts as data.
 func (p MaintenancePolicy) DiagnoseNoSpace(r etcdclient.Report) condition.Condition {
 	r = p.withQuotas(r)
-	size := r.Largest()
+	size := r.WorstSize()
 	wanted := etcdclient.Size{Quota: p.wantedQuota(r.Name)}
 	for _, s := range r.Sizes {
 		if !isWorthDefragmenting(s) {
@@ -109,7 +109,7 @@ func (m *maintenanceRun) repairNoSpace(ctx context.Context, etcd string) conditi
 // reclaimSpace compacts the etcd cluster, and defragments the members that would shrink. It returns the reason if it stops
 // early.
 func (m *maintenanceRun) reclaimSpace(ctx context.Context, etcd string) condition.Condition {
-	if size := m.Policy.withQuotas(m.status.etcdReport(etcd)).Largest(); size.Percent(size.File) < 50 {
+	if size := m.Policy.withQuotas(m.status.etcdReport(etcd)).WorstSize(); size.Percent(size.File) < 50 {
 		return condition.Condition{} // space was freed already, or the quota raised
 	}
 	if reason := m.compactHistory(ctx, etcd, disruption.Repair); reason.Code != "" {
@@ -177,7 +177,7 @@ func (r *Run) mayReplaceReadOnly(s Status) condition.Condition {
 // EtcdUsage is how full one etcd cluster is.
 type EtcdUsage struct {
 	Name string
-	// Size is [etcdclient.Report.Largest].
+	// Size is [etcdclient.Report.WorstSize].
 	etcdclient.Size
 	NoSpace bool
 	// Warning is set if the database file has reached [etcdclient.WarnPercent] of the quota.
@@ -187,7 +187,7 @@ type EtcdUsage struct {
 // EtcdUsage returns the usage of each etcd cluster in which at least one member answered.
 func (s Status) EtcdUsage() (all []EtcdUsage) {
 	for _, r := range s.Etcd {
-		u := EtcdUsage{Name: r.Name, Size: r.Largest(), NoSpace: len(r.NoSpace) > 0}
+		u := EtcdUsage{Name: r.Name, Size: r.WorstSize(), NoSpace: len(r.NoSpace) > 0}
 		if u.Percent(u.File) >= etcdclient.WarnPercent {
 			u.Warning = condition.Of(condition.EtcdNearQuota, "etcd", r.Name, "percent", etcdclient.WarnPercent)
 		}

@@ -81,11 +81,11 @@ func (o Observer) Observe(ctx context.Context, want topology.Topology) (Status, 
 	}
 	s.probeTargets = s.buildProbeTargets()
 	o.probeEtcd(ctx, &s)
-	o.collectWitnesses(ctx, s)
+	o.collectHealthChecks(ctx, s)
 	if s.isStale() { // the other health checks were slow, so the etcd reports are too old to use
 		o.probeEtcd(ctx, &s)
 	}
-	s.addEtcdWitnesses()
+	s.addEtcdChecks()
 	s.deriveReadiness()
 	s.At = o.Now()
 	return s, nil

@@ -75,7 +75,7 @@ func TestOnlyHealthyControlPlaneNodesOfOtherZonesCountAsServingClients(t *testin
 	} {
 		s := newScene(t, "1")
 		s.aws = c.aws
-		if got := s.status(s.next()).Nodes[0].Balancers[0].Others; got != c.want {
+		if got := s.status(s.next()).Nodes[0].Balancers[0].HealthyInOtherZones; got != c.want {
 			t.Errorf("%s: %d others, want %d", name, got, c.want)
 		}
 	}

@@ -29,7 +29,7 @@ func (r *Run) BeginChange(ctx context.Context, group topology.Ref, what string) 
 		err = r.FinishReplacements(ctx, s)
 	}
 	if err == nil && !r.terminatingBroken {
-		err = r.ReleaseAllBut(ctx, s, group) // another node that is out of service would keep the gate closed
+		err = r.ReturnToServiceExcept(ctx, s, group) // another node that is out of service would keep the gate closed
 	}
 	if err == nil {
 		_, err = r.PermitChange(ctx, group, what)
@@ -41,7 +41,7 @@ func (r *Run) BeginChange(ctx context.Context, group topology.Ref, what string) 
 // what names the change for the operator, such as "max". It always observes the control plane again. The error is a
 // [*condition.WaitError], or a [*condition.FailureError] if the gate refuses.
 func (r *Run) PermitChange(ctx context.Context, group topology.Ref, what string) (*disruption.Permit, error) {
-	s, err := r.Check(ctx)
+	s, err := r.ObserveNow(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func (p *replacement) permitMove(ctx context.Context) (*disruption.Permit, error
 func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disruption.Permit, err error) {
 	s := p.status
 	if s.isStale() {
-		if s, err = p.Check(ctx); err != nil {
+		if s, err = p.ObserveNow(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -156,12 +156,12 @@ func (p *replacement) confirmGate(ctx context.Context) error {
 	return err
 }
 
-// PermitStale issues a permit for a call that can only terminate an instance whose etcd members were already replaced. instance
-// is empty for a call on its group.
+// PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already
+// replaced. instance is empty for a call on its group.
 //
 // The full gate does not apply, because the new node is not ready yet. etcd must still have a majority without the instance:
 // until etcd-manager has removed a stale member, quorum may come to depend on it again.
-func (r *Run) PermitStale(ctx context.Context, instance string) (*disruption.Permit, error) {
+func (r *Run) PermitStaleTermination(ctx context.Context, instance string) (*disruption.Permit, error) {
 	observedAt := time.Now()
 	if instance != "" {
 		s, err := r.Status(ctx)

@@ -14,7 +14,7 @@ import (
 func plane(zones ...string) Status {
 	s := Status{facts: Facts{Volumes: map[topology.Ref]Volume{}, Targets: map[topology.Ref]map[string]TargetState{}}}
 	for _, etcd := range []string{"events", "main"} {
-		s.Etcd = append(s.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: etcd}, Reasons: map[string]string{}, Silent: map[string]bool{}})
+		s.Etcd = append(s.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: etcd}, Reasons: map[string]string{}, Unresponsive: map[string]bool{}})
 	}
 	for i, zone := range zones {
 		name := string(rune('a' + i))

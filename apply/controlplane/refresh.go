@@ -69,7 +69,7 @@ func (s Status) Observation() health.Observation {
 	for _, n := range s.Nodes {
 		o.ControlPlane = append(o.ControlPlane, health.ControlPlaneNode{
 			Group: n.Group, Zone: n.Zone, Instance: n.Instance, Launched: n.Launched, Leaving: n.Leaving, Faults: n.Faults,
-			IsNew: s.isNew(n), HasVolumes: n.hasVolumes(), SilentIn: s.findSilentMember(n),
+			IsNew: s.isNew(n), HasVolumes: n.hasVolumes(), UnresponsiveInEtcd: s.findSilentMember(n),
 		})
 	}
 	for _, report := range s.Etcd {
@@ -99,7 +99,7 @@ func (s Status) isNew(n Node) bool {
 // findSilentMember returns the name of an etcd cluster that has quorum, but whose member on the node does not answer, or "".
 func (s Status) findSilentMember(n Node) string {
 	for _, report := range s.Etcd {
-		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Silent[m.Name] }
+		isSilent := func(m Member) bool { return m.Etcd == report.Name && report.Unresponsive[m.Name] }
 		if s.summarizeEtcd(report).Margin() >= 0 && slices.ContainsFunc(n.Members, isSilent) {
 			return report.Name
 		}

@@ -26,17 +26,17 @@ func (r *Run) returnToService(ctx context.Context, n Node) error {
 		}
 	}
 	if r.Nodes != nil && n.kubeNode.Name != "" {
-		if err := r.Remover.Release(ctx, n.kubeNode); err != nil {
+		if err := r.Remover.Uncordon(ctx, n.kubeNode); err != nil {
 			return err
 		}
 	}
 	return r.Writer.UntagInstance(ctx, n.Instance, topology.TagLeaving)
 }
 
-// ReleaseAllBut returns instances that were taken out of service to service, for example because the commit was reverted or
+// ReturnToServiceExcept returns instances that were taken out of service to service, for example because the commit was reverted or
 // another node must be repaired first. An instance that is still to be replaced stays out if it belongs to the group working, or
 // if working is zero.
-func (r *Run) ReleaseAllBut(ctx context.Context, s Status, working topology.Ref) error {
+func (r *Run) ReturnToServiceExcept(ctx context.Context, s Status, working topology.Ref) error {
 	for _, n := range s.Nodes {
 		if n.Instance == "" || n.Leaving.IsZero() {
 			continue

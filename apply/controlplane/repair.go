@@ -81,7 +81,7 @@ func (r *Run) Repair(ctx context.Context) ([]Repair, error) {
 		r.SuspendValidation(ctx)
 	}
 	repairs := r.ApplyRepairs(ctx, r.DecideRepairs(ctx, seen), r.ApplyRepair)
-	return append(repairs, ReportReleaseError(r.ReleaseAllBut(ctx, seen, topology.Ref{}))...), nil
+	return append(repairs, ReportReleaseError(r.ReturnToServiceExcept(ctx, seen, topology.Ref{}))...), nil
 }
 
 // ReportReleaseError converts an error from returning a node to service into a repair to report. It returns nil for a nil error.
@@ -113,7 +113,7 @@ func (r *Run) judgeNode(ctx context.Context, s Status, n Node) RepairDecision {
 	if err != nil {
 		return UndecidedRepair(n.wanted, err)
 	}
-	j := r.RequireImage(ctx, RepairDecision{Group: n.wanted, Facts: facts.Group, Advice: facts.Judge()})
+	j := r.RequireImage(ctx, RepairDecision{Group: n.wanted, Facts: facts.Group, Advice: facts.NextAction()})
 	if j.Advice.Verb != repair.Terminate {
 		return j
 	}
@@ -138,7 +138,7 @@ func (r *Run) RequireImage(ctx context.Context, j RepairDecision) RepairDecision
 	versionToLaunch := map[repair.Verb]string{
 		repair.Terminate:         j.Facts.Pinned,
 		repair.RollBackInstances: j.Facts.Pinned,
-		repair.RollBackGroup:     j.Facts.Marks.Halt.Good,
+		repair.RollBackGroup:     j.Facts.Marks.Halt.LastGoodVersion,
 	}
 	version := versionToLaunch[j.Advice.Verb]
 	if version == "" || r.CheckImage == nil {
@@ -196,15 +196,15 @@ func (r *Run) ApplyRepair(ctx context.Context, j RepairDecision) Repair {
 	var err error
 	switch j.Advice.Verb {
 	case repair.RecordUnhealthy:
-		err = r.Writer.Mark(ctx, j.Group.Name, topology.TagUnhealthy, repair.Mark{At: j.Facts.Now, Instance: j.Advice.Instance, Doubt: j.Advice.Doubt})
+		err = r.Writer.Mark(ctx, j.Group.Name, topology.TagUnhealthy, repair.Mark{At: j.Facts.Now, Instance: j.Advice.Instance, Inconclusive: j.Advice.Inconclusive})
 	case repair.ClearMarks:
-		err = r.Writer.Unmark(ctx, j.Group.Name, j.Facts.Marks.Old)
+		err = r.Writer.Unmark(ctx, j.Group.Name, j.Facts.Marks.TagKeys)
 	case repair.Detach, repair.ForceDetach:
 		err = r.Writer.Detach(r.withRecoveryPermits(ctx, disruption.Repair), j.Advice, j.Facts.Now)
 	case repair.Halt:
 		err = r.writeHaltMark(ctx, j)
 	case repair.RollBackGroup:
-		err = r.Writer.RollBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.Good)
+		err = r.Writer.RollBack(r.withRecoveryPermits(ctx, disruption.Finish), j.Group.Name, j.Facts.Marks.Halt.LastGoodVersion)
 	case repair.Wait, repair.Restore, repair.Terminate, repair.RollBackInstances: // boot files are restored before any group is evaluated
 	}
 	return done.WithError(err)
@@ -220,7 +220,7 @@ func (r *Run) withRecoveryPermits(ctx context.Context, phase disruption.Phase) c
 // RecordTermination records on the group that a broken instance is terminated. Call it before the termination: the next reconcile uses
 // the mark to recognize the replacement.
 func (r *Run) RecordTermination(ctx context.Context, facts repair.Group, instance string) error {
-	if facts.Marks.Halt.Set() || facts.Marks.Ended.Instance == instance {
+	if facts.Marks.Halt.IsSet() || facts.Marks.Terminated.Instance == instance {
 		return nil
 	}
 	return r.Writer.Mark(ctx, facts.Ref.Name, topology.TagTerminated, facts.TerminationMark(instance))

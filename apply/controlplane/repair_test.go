@@ -60,7 +60,7 @@ func TestASuccessorThatFailsTooIsLeftToTheOperatorUntilTheNextCommit(t *testing.
 
 func TestAHealthyNodeIsNeverTerminatedOnTheWordOfOneWitness(t *testing.T) {
 	for name, witness := range map[string]trouble{
-		"the route to its members is cut": {etcd: func(r *etcdclient.Report) { r.Members[1].Health, r.Silent["b"] = quorum.Unhealthy, true }},
+		"the route to its members is cut": {etcd: func(r *etcdclient.Report) { r.Members[1].Health, r.Unresponsive["b"] = quorum.Unhealthy, true }},
 		"its members report an error":     {etcd: func(r *etcdclient.Report) { r.Members[1].Health = quorum.Unhealthy }},
 		"the load balancer misses it":     {aws: func(f *Facts) { f.Targets[api]["i-2b"] = TargetUnhealthy }},
 		"AWS lists no volumes":            {aws: func(f *Facts) { clear(f.Volumes) }},
@@ -171,7 +171,7 @@ func TestNothingRollsInTheReconcileThatTerminatesABrokenNode(t *testing.T) {
 		t.Errorf("the repairs are %+v", got)
 	}
 	s.wantEnded("i-2b")
-	if err := r.MayRoll(); err == nil || r.Halted() {
+	if err := r.CheckRolloutAllowed(); err == nil || r.Halted() {
 		t.Errorf("rolls wait with %v, halted %t; want a wait and no halt", err, r.Halted())
 	}
 	if got := s.status(r).Nodes[1].Instance; got != "i-4b" {

@@ -48,7 +48,7 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 	if err := r.checkOneGroup(group.Ref()); err != nil {
 		return Result{}, err
 	}
-	if err := r.ReleaseAllBut(ctx, s, group.Ref()); err != nil {
+	if err := r.ReturnToServiceExcept(ctx, s, group.Ref()); err != nil {
 		return Result{}, err
 	}
 	p := &replacement{Run: r, group: group}
@@ -76,13 +76,13 @@ func (r *Run) terminateBrokenNode(ctx context.Context, j RepairDecision) Repair 
 		r.blockRollouts(j.Advice.Reason.Prefix(j.Group.Ref().String() + ": "))
 	}
 	p := &replacement{Run: r, group: j.Group, broken: &j.Facts}
-	p.facts.Settled = true // a repair keeps the group's current launch template
+	p.facts.GroupUpdated = true // a repair keeps the group's current launch template
 	err := p.gatherFacts(ctx, *r.seen, j.Advice.Instance, r.seen.findNode(j.Group.Ref()).Zone)
 	if err == nil {
 		err = p.runMoves(ctx)
 	}
 	done.Acted = p.result.Acted
-	if _, waits := errors.AsType[*condition.WaitError](err); waits && (!j.gateOpen || p.facts.Ended) {
+	if _, waits := errors.AsType[*condition.WaitError](err); waits && (!j.gateOpen || p.facts.Terminated) {
 		return done // the advice already explains the wait
 	}
 	return done.WithError(err)
@@ -138,17 +138,17 @@ func (p *replacement) updateFacts(s Status) {
 	p.node = s.findNode(p.group.Ref())
 	verdict := s.CheckRemoval(p.group.Ref())
 	p.result.Verdict = &verdict
-	p.facts.Open = verdict.Answer == quorum.Proceed
-	p.facts.Closed = verdict.Reason
-	if p.broken != nil && p.node.isNoLongerBroken(p.broken.Marks.Halt.Set()) && !p.broken.FailedValidation() {
-		p.facts.Open = false
-		p.facts.Closed = condition.Of(condition.NoLongerBroken)
+	p.facts.GateOpen = verdict.Answer == quorum.Proceed
+	p.facts.GateReason = verdict.Reason
+	if p.broken != nil && p.node.isNoLongerBroken(p.broken.Marks.Halt.IsSet()) && !p.broken.FailedValidation() {
+		p.facts.GateOpen = false
+		p.facts.GateReason = condition.Of(condition.NoLongerBroken)
 	}
-	p.facts.OtherBroken = s.describeOtherFault(p.group.Ref())
+	p.facts.OtherNodeFault = s.describeOtherFault(p.group.Ref())
 	p.facts.Unhealthy = len(p.node.Faults) > 0
 	p.facts.Repair = p.broken != nil
 	p.facts.Downtime = s.isOnlyNode(p.node)
-	p.facts.Leads = len(p.node.Leads()) > 0
+	p.facts.HostsLeader = len(p.node.LedEtcdClusters()) > 0
 	p.facts.Transfer = p.transferState(p.node)
 	p.facts.Balancers = p.node.Balancers
 	if p.node.Instance == "" {
@@ -156,18 +156,18 @@ func (p *replacement) updateFacts(s Status) {
 	}
 	p.facts.Leaving = p.facts.ID != "" && !p.node.Leaving.IsZero()
 	working := !p.facts.Unhealthy && !p.facts.Repair
-	removesWorkingNode := p.facts.Open && p.facts.ID != "" && working
+	removesWorkingNode := p.facts.GateOpen && p.facts.ID != "" && working
 	switch {
 	case removesWorkingNode && s.ReadOnly():
-		p.facts.Closed = p.mayReplaceReadOnly(s)
-		p.facts.Open = p.facts.Closed.Code == ""
+		p.facts.GateReason = p.mayReplaceReadOnly(s)
+		p.facts.GateOpen = p.facts.GateReason.Code == ""
 	case removesWorkingNode && !p.facts.Leaving:
-		p.facts.Closed = p.Validator.MayReplace(p.group.Ref(), p.facts.ID, true)
-		p.facts.Open = p.facts.Closed.Code == ""
+		p.facts.GateReason = p.Validator.MayReplace(p.group.Ref(), p.facts.ID, true)
+		p.facts.GateOpen = p.facts.GateReason.Code == ""
 	}
 	p.facts.Node = rollout.Node{
-		Asked: p.Nodes != nil, Error: s.kubeError, Ready: p.node.kubeNode.Ready,
-		Drained: p.facts.Node.Drained, Left: p.facts.Node.Left,
+		HasAccess: p.Nodes != nil, Error: s.kubeError, Ready: p.node.kubeNode.Ready,
+		Drained: p.facts.Node.Drained, RemainingPods: p.facts.Node.RemainingPods,
 	}
 }
 
@@ -175,15 +175,15 @@ func (p *replacement) updateFacts(s Status) {
 // failing checks justify it. Otherwise there must also be no check that succeeds.
 func (n Node) isNoLongerBroken(halted bool) bool {
 	if halted {
-		return !repair.Failing(n.witnesses)
+		return !repair.HasTwoFailedChecks(n.healthChecks)
 	}
-	return !repair.IsConfirmedBroken(n.witnesses)
+	return !repair.IsConfirmedBroken(n.healthChecks)
 }
 
 // checkAgain observes the control plane again and updates the facts. It returns a [*condition.WaitError] if the group's instance
 // is no longer the one being replaced.
 func (p *replacement) checkAgain(ctx context.Context) error {
-	fresh, err := p.Check(ctx)
+	fresh, err := p.ObserveNow(ctx)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (p *replacement) waitError(reason condition.Condition) error {
 	if p.broken == nil && p.isRefusedByGate(reason) {
 		return condition.Fail(reason.Prefix("refused: "))
 	}
-	if !p.facts.Open {
+	if !p.facts.GateOpen {
 		reason = p.status.addOtherNodeTiming(reason, p.group.Ref(), p.Now())
 	} else if p.node.Instance != "" {
 		reason.Since = p.node.Leaving
@@ -220,7 +220,7 @@ func (p *replacement) waitError(reason condition.Condition) error {
 // isRefusedByGate reports whether reason is a refusal of the quorum gate, which time alone does not resolve.
 func (p *replacement) isRefusedByGate(reason condition.Condition) bool {
 	verdict := p.result.Verdict
-	return verdict.Answer == quorum.Refuse && !p.facts.Open && reason.Same(verdict.Reason)
+	return verdict.Answer == quorum.Refuse && !p.facts.GateOpen && reason.HasSameCodeAndSubject(verdict.Reason)
 }
 
 // progressPrefix returns a prefix such as "control plane 1/3: ", which counts the nodes that are up to date and ready. It is

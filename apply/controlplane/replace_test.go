@@ -163,7 +163,7 @@ func TestAnInstanceIsNotTerminatedWhileItIsInUse(t *testing.T) {
 		waits condition.Code
 	}{
 		"a budget blocks a pod":       {trouble{pods: budget}, condition.InstanceDraining},
-		"a pod is shutting down":      {trouble{pods: kube.Progress{Leaving: []string{"shop/web-1"}}}, condition.InstanceDraining},
+		"a pod is shutting down":      {trouble{pods: kube.Progress{Terminating: []string{"shop/web-1"}}}, condition.InstanceDraining},
 		"connections are open":        {draining(TargetDraining), condition.ConnectionsDraining},
 		"they outlast a failed check": {draining(TargetUnhealthyDraining), condition.ConnectionsDraining},
 		"it is registered again":      {draining(TargetHealthy), condition.ConnectionsDraining},
@@ -265,7 +265,7 @@ func TestAWaitForAnotherZoneTellsItsProgressAndItsDeadline(t *testing.T) {
 	if !reason.Since.Equal(launched) || !reason.Until.Equal(launched.Add(20*time.Minute)) || !strings.Contains(reason.String(), "1/3") {
 		t.Errorf("from %s to %s: %s", reason.Since, reason.Until, reason)
 	}
-	if got := s.status(s.next()).Recovering(s.now); len(got) != 1 || !strings.Contains(got[0].String(), "i-5b") {
+	if got := s.status(s.next()).NotReadyConditions(s.now); len(got) != 1 || !strings.Contains(got[0].String(), "i-5b") {
 		t.Errorf("recovering: %v", got)
 	}
 }

@@ -97,16 +97,16 @@ func (r *Run) Status(ctx context.Context) (Status, error) {
 	if r.seen != nil && !r.changed.Load() && !r.seen.isStale() {
 		return *r.seen, nil
 	}
-	return r.Check(ctx)
+	return r.ObserveNow(ctx)
 }
 
-// Check observes the control plane now.
-func (r *Run) Check(ctx context.Context) (Status, error) {
+// ObserveNow observes the control plane now.
+func (r *Run) ObserveNow(ctx context.Context) (Status, error) {
 	return r.Observe(ctx, r.Plan.BeforeReplacements(r.Want))
 }
 
-// Seen returns the status from before the first step, or nil if the control plane was not observed.
-func (r *Run) Seen() *Status { return r.seen }
+// InitialStatus returns the status from before the first step, or nil if the control plane was not observed.
+func (r *Run) InitialStatus() *Status { return r.seen }
 
 // MarkChanged records that this run has changed something, so that [Run.Status] observes again.
 func (r *Run) MarkChanged() { r.changed.Store(true) }
@@ -115,10 +115,10 @@ func (r *Run) MarkChanged() { r.changed.Store(true) }
 // Kubernetes although this run has access to it.
 func (r *Run) plannedOrFreshStatus(ctx context.Context) (Status, error) {
 	if r.Planned == nil || r.Planned.isStale() {
-		return r.Check(ctx)
+		return r.ObserveNow(ctx)
 	}
 	if r.Nodes != nil && r.Planned.kubeNodes == nil {
-		return r.Check(ctx)
+		return r.ObserveNow(ctx)
 	}
 	seen := *r.Planned
 	seen.rolling = r.Rolling

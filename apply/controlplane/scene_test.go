@@ -282,13 +282,13 @@ func (s *scene) TransferLeadership(ctx context.Context, c etcdclient.Cluster, me
 	return s.world.TransferLeadership(ctx, c, member, attempt)
 }
 
-func (s *scene) KeepBootFiles(_ context.Context, group topology.Ref, version string) error {
+func (s *scene) ArchiveBootFiles(_ context.Context, group topology.Ref, version string) error {
 	return s.do(func() { s.bootFiles[letterOf(group.Name)] = version })
 }
 
 // UpdateGroup checks in every story that the way back is recorded before the pin moves (ADR 14 and 15).
 func (s *scene) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
-	if l := letterOf(group.Name); s.marks(l).From.Version != "1" || s.bootFiles[l] != "1" {
+	if l := letterOf(group.Name); s.marks(l).RolledFrom.Version != "1" || s.bootFiles[l] != "1" {
 		s.t.Errorf("the pin of %s moves with no way back: tags %v, boot files of version %q", l, s.sites[l].marks, s.bootFiles[l])
 	}
 	return s.world.UpdateGroup(ctx, group)

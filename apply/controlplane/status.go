@@ -50,9 +50,9 @@ type Node struct {
 	Launched time.Time
 	// Leaving is when Quorate began to take the instance out of service; zero if it has not.
 	Leaving time.Time
-	// Missing lists the readiness checks that fail in AWS: instance in service, volumes attached, targets healthy.
-	Missing []condition.Condition
-	// NotReady is Missing plus the checks that fail in etcd and Kubernetes. It is empty if the node is ready.
+	// FailedChecks lists the readiness checks that fail in AWS: instance in service, volumes attached, targets healthy.
+	FailedChecks []condition.Condition
+	// NotReady is FailedChecks plus the checks that fail in etcd and Kubernetes. It is empty if the node is ready.
 	NotReady []condition.Condition
 	// Faults lists the problems in AWS that Quorate did not cause itself, and the etcd members that are known to be unhealthy. A
 	// member of unknown health is not a fault.
@@ -72,8 +72,8 @@ type Node struct {
 	// Kubernetes.
 	kubeNode    kube.Node
 	kubeProblem condition.Condition
-	// witnesses are the results of independent health checks. They are only collected for a node that has a problem.
-	witnesses []repair.Witness
+	// healthChecks are the results of independent health checks. They are only collected for a node that has a problem.
+	healthChecks []repair.HealthCheck
 	// hasReadyAfterTag reports that the instance is tagged with how long it took to become ready.
 	hasReadyAfterTag bool
 	// transfers are the attempts to move etcd leadership off the instance.
@@ -90,10 +90,10 @@ type Member struct {
 	// Reason says what keeps the member from being healthy.
 	Reason  string
 	Learner bool
-	// Behind is how many raft log entries the member has yet to apply. It is 0 if the member did not answer.
-	Behind uint64
-	// Leads is true for the member that a majority agrees on as its leader.
-	Leads bool
+	// RaftLag is how many raft log entries the member has yet to apply. It is 0 if the member did not answer.
+	RaftLag uint64
+	// IsLeader is true for the member that a majority agrees on as its leader.
+	IsLeader bool
 
 	// port is the client port, and peer is the host and port of the peer URL.
 	port uint16
@@ -113,11 +113,11 @@ func (n Node) isNotReadyInKubernetes() bool {
 	return n.kubeProblem.Code == condition.NodeNotReady || n.kubeProblem.Code == condition.NodeNotJoined
 }
 
-// Leads lists the etcd clusters whose leader is on this node.
-func (n Node) Leads() []string {
+// LedEtcdClusters lists the etcd clusters whose leader is on this node.
+func (n Node) LedEtcdClusters() []string {
 	var led []string
 	for _, m := range n.Members {
-		if m.Leads {
+		if m.IsLeader {
 			led = append(led, m.Etcd)
 		}
 	}
@@ -144,7 +144,7 @@ func (s Status) HasHealthyMember() bool {
 func (s Status) Order() order.Status {
 	status := order.Status{}
 	for _, n := range s.Nodes {
-		node := order.Node{Begun: !n.Leaving.IsZero(), Leads: n.Leads()}
+		node := order.Node{Leaving: !n.Leaving.IsZero(), LedEtcdClusters: n.LedEtcdClusters()}
 		if len(n.Faults) > 0 {
 			node.Unhealthy = n.Faults[0].String()
 		} else if n.isNotReadyInKubernetes() { // it blocks the replacement of all other nodes, and replacing it may help
@@ -180,7 +180,7 @@ func (s Status) findNode(group topology.Ref) Node {
 func (s Status) deriveReadiness() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		n.Missing = slices.Concat(n.awsProblems, n.removalEffects)
+		n.FailedChecks = slices.Concat(n.awsProblems, n.removalEffects)
 		n.NotReady = s.notReadyReasons(*n)
 		n.Faults = s.findFaults(*n)
 		for j := range n.Members {
@@ -196,8 +196,8 @@ func (s Status) setMemberHealth(m *Member) {
 			continue
 		}
 		m.Reason = r.Reasons[m.Name]
-		m.Behind = r.Behind[m.Name]
-		m.Leads = r.Leader != "" && r.Leader == m.Name
+		m.RaftLag = r.RaftLag[m.Name]
+		m.IsLeader = r.Leader != "" && r.Leader == m.Name
 		for _, reported := range r.Members {
 			if reported.Name == m.Name {
 				m.Health = reported.Health

@@ -12,18 +12,18 @@ import (
 func TestAStatusTellsEachControlPlaneNodeWithItsMembers(t *testing.T) {
 	s := plane("1a", "1b", "1c")
 	s.Etcd[1].Leader = "a"
-	s.Etcd[1].Reasons, s.Etcd[1].Behind = map[string]string{"b": "it is 900 log entries behind"}, map[string]uint64{"b": 900}
+	s.Etcd[1].Reasons, s.Etcd[1].RaftLag = map[string]string{"b": "it is 900 log entries behind"}, map[string]uint64{"b": 900}
 	s.Etcd[0].Leader = "c"
 	s.being(1, "b", quorum.Unhealthy).missing("c", "volume/c.etcd-main is not attached").deriveReadiness()
 
 	a, b, c := s.Nodes[0], s.Nodes[1], s.Nodes[2]
-	if !a.Ready() || !slices.Equal(a.Leads(), []string{"main"}) {
-		t.Errorf("a: ready %v, leads %v", a.Ready(), a.Leads())
+	if !a.Ready() || !slices.Equal(a.LedEtcdClusters(), []string{"main"}) {
+		t.Errorf("a: ready %v, leads %v", a.Ready(), a.LedEtcdClusters())
 	}
-	if b.Ready() || len(b.Missing) > 0 || !strings.Contains(b.NotReady[0].String(), "900 log entries") || b.Members[1].Reason != "it is 900 log entries behind" || b.Members[1].Behind != 900 {
+	if b.Ready() || len(b.FailedChecks) > 0 || !strings.Contains(b.NotReady[0].String(), "900 log entries") || b.Members[1].Reason != "it is 900 log entries behind" || b.Members[1].RaftLag != 900 {
 		t.Errorf("b lacks a member of main: %+v", b)
 	}
-	if c.Ready() || !reflect.DeepEqual(c.Missing, c.NotReady) || !slices.Equal(c.Leads(), []string{"events"}) {
+	if c.Ready() || !reflect.DeepEqual(c.FailedChecks, c.NotReady) || !slices.Equal(c.LedEtcdClusters(), []string{"events"}) {
 		t.Errorf("c lacks a volume: %+v", c)
 	}
 	if answer := s.CheckRemoval(a.Group).Answer; answer != quorum.Wait {
@@ -35,7 +35,7 @@ func TestALeaderThatNoMemberAgreesOnLeadsNothing(t *testing.T) {
 	s := plane("1a")
 	s.Nodes[0].Members = append(s.Nodes[0].Members, Member{Etcd: "main"}) // a member without a name
 	s.deriveReadiness()
-	if led := s.Nodes[0].Leads(); len(led) > 0 {
+	if led := s.Nodes[0].LedEtcdClusters(); len(led) > 0 {
 		t.Errorf("it leads %v", led)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // SnapshotBeforeStop returns nil once every etcd cluster has a fresh, completed snapshot. Until then it starts the missing
 // ones, and returns a [*condition.WaitError].
 func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
-	s, err := r.Check(ctx)
+	s, err := r.ObserveNow(ctx)
 	if err != nil {
 		return err
 	}
@@ -24,8 +24,8 @@ func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 		b := all.Summarize(etcd.Name, r.Now(), cmp.Or(s.rolling[s.Nodes[0].Group].SnapshotMaxAge, topology.DefaultSnapshotMaxAge))
 		switch {
 		case b.Fresh:
-		case b.Pending == "" && b.Lack != "":
-			waits = append(waits, condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.Lack))
+		case b.Pending == "" && b.NoSourceReason != "":
+			waits = append(waits, condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason))
 		default:
 			if b.Pending == "" {
 				err = cmp.Or(err, r.startSnapshots(ctx, s, all, etcd.Name))

@@ -162,7 +162,7 @@ func (w *world) reconcile(version string, change ...func(*Run)) error {
 	if _, err := r.Repair(context.Background()); err != nil {
 		return err
 	}
-	for _, step := range order.Steps(r.Plan, r.Seen().Order()) {
+	for _, step := range order.Steps(r.Plan, r.InitialStatus().Order()) {
 		if err := w.roll(r, step.Change); err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func (w *world) reconcile(version string, change ...func(*Run)) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(r.FinishReplacements(context.Background(), s), r.ReleaseAllBut(context.Background(), s, topology.Ref{}))
+	return errors.Join(r.FinishReplacements(context.Background(), s), r.ReturnToServiceExcept(context.Background(), s, topology.Ref{}))
 }
 
 func (w *world) roll(r *Run, c diff.Change) error {
@@ -197,7 +197,7 @@ func (w *world) Facts(context.Context, []string, []topology.Ref, []topology.Ref)
 		f.Groups[groupIn(l).Name], _ = w.Group(context.Background(), groupIn(l).Name)
 		i := Instance{
 			Instance: repair.Instance{ID: s.id, Version: s.version, Launched: s.launched}, Zone: "1" + l,
-			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), Timed: s.timed != "", Transfers: ParseTransferAttempts(s.transfers),
+			Address: netip.AddrFrom4([4]byte{10, 0, 0, l[0]}), HasReadyAfterTag: s.timed != "", Transfers: ParseTransferAttempts(s.transfers),
 			EtcdVersions: s.etcdVersions,
 		}
 		i.Leaving, _ = time.Parse(time.RFC3339, s.leaving)
@@ -229,11 +229,11 @@ func (w *world) DescribeState(context.Context, string) (string, time.Time, error
 func (w *world) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdclient.Report {
 	var reports []etcdclient.Report
 	for _, c := range clusters {
-		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Silent: map[string]bool{}, Listed: letters}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: w.leader, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Listed: letters}
 		for _, m := range c.Members {
 			member := quorum.Member{Name: m.Name, Zone: m.Zone, Health: quorum.Healthy}
 			if !w.up(m.Name) {
-				member.Health, r.Silent[m.Name] = quorum.Unhealthy, true
+				member.Health, r.Unresponsive[m.Name] = quorum.Unhealthy, true
 			}
 			r.Members = append(r.Members, member)
 		}
@@ -273,9 +273,11 @@ func (w *world) DrainNode(_ context.Context, _ topology.Ref, node kube.Node) (ku
 	return kube.Progress{}, w.do(func() { w.sites[letterOf(node.Name)].drained = true })
 }
 
-func (w *world) SetAside(ctx context.Context, node kube.Node) error { return w.Release(ctx, node) }
+func (w *world) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return w.Uncordon(ctx, node)
+}
 
-func (w *world) Release(_ context.Context, node kube.Node) error {
+func (w *world) Uncordon(_ context.Context, node kube.Node) error {
 	return w.do(func() { w.sites[letterOf(node.Name)].drained = false })
 }
 
@@ -289,7 +291,7 @@ func (w *world) TransferLeadership(_ context.Context, _ etcdclient.Cluster, memb
 
 func (w *world) Group(_ context.Context, name string) (Group, error) {
 	s := w.sites[letterOf(name)]
-	return Group{Instances: []GroupInstance{{s.id, "InService", "Healthy"}}, Marks: maps.Clone(s.marks), Templated: true, Pinned: s.pinned, Desired: 1}, nil
+	return Group{Instances: []GroupInstance{{s.id, "InService", "Healthy"}}, Marks: maps.Clone(s.marks), UsesLaunchTemplate: true, Pinned: s.pinned, Desired: 1}, nil
 }
 
 func (w *world) Mark(_ context.Context, group, key string, value repair.Mark) error {
@@ -304,7 +306,7 @@ func (w *world) Unmark(_ context.Context, group string, keys []string) error {
 	})
 }
 
-func (w *world) KeepBootFiles(context.Context, topology.Ref, string) error { return w.do(func() {}) }
+func (w *world) ArchiveBootFiles(context.Context, topology.Ref, string) error { return w.do(func() {}) }
 func (w *world) UpdateGroup(_ context.Context, group topology.AutoScalingGroup) error {
 	return w.RollBack(context.Background(), group.Name, "2")
 }
@@ -349,8 +351,8 @@ func (w *world) Detach(context.Context, repair.Advice, time.Time) error { return
 func (w *world) Backups(context.Context, map[string]string) (Backups, error) {
 	var all Backups
 	for _, etcd := range slices.Sorted(maps.Keys(w.backups)) {
-		b := Backup{ID: "snap-" + etcd, Etcd: etcd, Begun: w.backups[etcd], State: BackupPending}
-		if w.now.Sub(b.Begun) >= time.Minute {
+		b := Backup{ID: "snap-" + etcd, Etcd: etcd, Started: w.backups[etcd], State: BackupPending}
+		if w.now.Sub(b.Started) >= time.Minute {
 			b.State = BackupCompleted
 		}
 		all = append(all, b)

@@ -69,7 +69,7 @@ type Monitor struct {
 func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	if in.Creates {
+	if in.CreatesCluster {
 		in.Err = errors.New("the cluster has no control plane yet")
 	} else {
 		m.nodes, m.nodesErr = m.Kubernetes.Nodes(ctx)
@@ -112,7 +112,7 @@ func (m *Monitor) ReadWorkloads(ctx context.Context, in *validation.Input, recor
 	if record.NeedsAddons(*in) {
 		in.InstalledAddons, in.AddonsErr = m.Kubernetes.InstalledAddons(ctx)
 	}
-	if m.Checks.Evaluate != nil && in.Proceeds {
+	if m.Checks.Evaluate != nil && in.AppliesPlan {
 		in.Checks = m.Checks.Evaluate(ctx)
 	}
 }
@@ -196,17 +196,17 @@ func (m *Monitor) Health(group topology.Ref) repair.Health {
 	defer m.mu.Unlock()
 	t := m.tracker
 	if t == nil {
-		return repair.Health{Unproven: m.err != nil}
+		return repair.Health{Unvalidated: m.err != nil}
 	}
 	overdue := t.OverdueCause(group)
 	halt := t.HaltCause(group)
 	return repair.Health{
-		Unproven:  !t.IsGroupValidated(group),
-		Overdue:   overdue.Text,
-		Instance:  overdue.Instance,
-		Since:     overdue.Since,
-		HaltCause: halt.Long(),
-		RollsBack: halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),
+		Unvalidated: !t.IsGroupValidated(group),
+		Overdue:     overdue.Text,
+		Instance:    overdue.Instance,
+		Since:       overdue.Since,
+		HaltCause:   halt.Long(),
+		RollsBack:   halt.Exists() && (halt.Instance == "" || !t.IsHealthy(halt.Instance)),
 	}
 }
 
@@ -236,7 +236,7 @@ func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) cond
 		return wait
 	}
 	switch why := m.tracker.AwaitNewInstances(group); {
-	case why.Who.Person(), m.tracker.HasFailingPod(group): // returned alone: a commit status would truncate a suffix
+	case why.Who.IsPerson(), m.tracker.HasFailingPod(group): // returned alone: a commit status would truncate a suffix
 		return why
 	case why.Code != "":
 		return wait.Suffix(": "+why.String()).WithPeriod(why.Since, why.Until)
@@ -244,17 +244,17 @@ func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) cond
 	return wait
 }
 
-// Waits returns what keeps a rollout whose plan has been applied from being complete.
+// WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
 //
-// Waits and the methods below it do not lock, so they must not be called while steps are running.
-func (m *Monitor) Waits() []condition.Condition {
+// WaitReasons and the methods below it do not lock, so they must not be called while steps are running.
+func (m *Monitor) WaitReasons() []condition.Condition {
 	switch {
 	case m.err != nil:
 		return []condition.Condition{m.storeErrorCondition()}
 	case m.tracker == nil:
 		return nil
 	}
-	return m.tracker.Waits()
+	return m.tracker.WaitReasons()
 }
 
 // IsTracking reports whether the cluster was compared with a record.
@@ -281,5 +281,5 @@ func (m *Monitor) FinishRollout(ctx context.Context) []condition.Condition {
 	}
 	m.tracker.Finish()
 	m.saveRecord(ctx)
-	return m.Waits()
+	return m.WaitReasons()
 }

@@ -32,12 +32,12 @@ func (c controlPlane) DrainNode(ctx context.Context, group topology.Ref, node ku
 	return c.r.drainNode(ctx, group, node)
 }
 
-func (c controlPlane) Release(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.Release(ctx, node)
+func (c controlPlane) Uncordon(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
-func (c controlPlane) SetAside(ctx context.Context, node kube.Node) error {
-	return c.r.cfg.Kubernetes.SetAside(ctx, node)
+func (c controlPlane) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return c.r.cfg.Kubernetes.PostponeDrain(ctx, node)
 }
 
 func (c controlPlane) Terminate(ctx context.Context, instance string) error {

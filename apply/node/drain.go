@@ -33,7 +33,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 		}
 	}
 	progress, err := r.drainNode(ctx, group, w.node)
-	if err != nil || len(progress.Leaving) == 0 {
+	if err != nil || len(progress.Terminating) == 0 {
 		return progress, err
 	}
 	// The error can be ignored: if the record is not saved, no further node is terminated or drained in this reconcile.

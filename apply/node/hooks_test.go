@@ -59,7 +59,7 @@ func TestATerminationHookIsCompletedOnlyForAnInstanceThatQuorateDrained(t *testi
 		"it is drained":              {"Terminating:Wait", draining, drainer{}, []string{"drain i-1"}},
 		"it is not at the hook yet":  {"Terminating", draining, drainer{}, nil},
 		"Quorate did not drain it":   {"Terminating:Wait", map[string]kube.Node{"i-1": {}}, drainer{}, nil},
-		"a pod is left":              {"Terminating:Wait", draining, drainer{left: kube.Progress{Leaving: []string{"shop/web"}}}, nil},
+		"a pod is left":              {"Terminating:Wait", draining, drainer{left: kube.Progress{Terminating: []string{"shop/web"}}}, nil},
 		"its pods cannot be listed":  {"Terminating:Wait", draining, drainer{err: errors.New("refused")}, nil},
 		"Kubernetes does not answer": {"Terminating:Wait", nil, drainer{}, nil},
 	} {

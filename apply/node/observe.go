@@ -80,7 +80,7 @@ func (r *Remover) observeWorkers(ctx context.Context, group topology.AutoScaling
 			w.node = r.withRemovalReason(w.node, m)
 			w.Ready = w.Ready && w.node.Ready && r.cfg.Health.IsValidated(m.ID)
 			w.Draining = !w.node.Draining.IsZero()
-			w.Blocked = w.node.SetAside
+			w.Blocked = w.node.DrainPostponed
 		}
 		if w.progress, w.drainAdvanced = drains[m.ID]; w.drainAdvanced {
 			w.Blocked = len(w.progress.Blocked) > 0

@@ -43,7 +43,7 @@ func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (ac
 		if err := r.requireLaunchable(ctx, group, w); err != nil {
 			return err
 		}
-		if r.cfg.Proceeds && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
+		if r.cfg.AppliesPlan && slices.ContainsFunc(workers, func(w worker) bool { return !w.Old && w.Ready }) { // pods can move to a new node
 			if err := taint(); err != nil {
 				return err
 			}
@@ -96,12 +96,12 @@ func (m *removal) isProgressing(err error) bool {
 	limit := m.cfg.Rolling[m.group.Ref()].RecoveryLimit()
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
-	case !m.cfg.Proceeds, m.overdue.has(m.group.Name):
+	case !m.cfg.AppliesPlan, m.overdue.has(m.group.Name):
 		return false
 	case slices.ContainsFunc(m.workers, func(w worker) bool { return w.Leaving && m.hasDrainedFor(w.node, limit) }):
 		return false // a lifecycle hook can hold an instance for two days
 	case waits:
-		return !wait.Reason.Who.Person() && wait.Reason.Code != condition.WorkersStayFirst
+		return !wait.Reason.Who.IsPerson() && wait.Reason.Code != condition.WorkersStayFirst
 	}
 	return err == nil
 }

@@ -22,7 +22,7 @@ const launchProcess = "Launch"
 // suspendLaunches suspends the group's Launch process. It writes [topology.TagSuspended] first, so that the suspension is
 // never forgotten. It does nothing if launches are already suspended, so it never takes over a user's suspension.
 func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
-	if !r.cfg.Proceeds || resource.GroupOf(live).Suspended {
+	if !r.cfg.AppliesPlan || resource.GroupOf(live).Suspended {
 		return nil
 	}
 	name := aws.ToString(live.AutoScalingGroupName)
@@ -69,7 +69,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 		if !isServing || m.Role == topology.ControlPlane && busy(m) {
 			continue
 		}
-		removedSoon := r.cfg.Proceeds && !stalled && r.IsOld(m)
+		removedSoon := r.cfg.AppliesPlan && !stalled && r.IsOld(m)
 		if r.hasAbandonedDrain(m, node, removedSoon) {
 			errs = errors.Join(errs, r.releaseWorker(ctx, m, node))
 		}
@@ -99,7 +99,7 @@ func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removed
 	case r.inUse.has(m.ID):
 		return false
 	case node.Draining.IsZero():
-		return node.SetAside && !r.IsOld(m)
+		return node.DrainPostponed && !r.IsOld(m)
 	case removedSoon: // a short wait for something else does not undo a drain
 		return r.hasDrainedFor(node, r.cfg.Rolling[cmp.Or(m.Group, m.Detached)].RecoveryLimit())
 	}
@@ -119,7 +119,7 @@ func (r *Remover) releaseWorker(ctx context.Context, m topology.Instance, node k
 			return err
 		}
 	}
-	return r.cfg.Kubernetes.Release(ctx, node)
+	return r.cfg.Kubernetes.Uncordon(ctx, node)
 }
 
 // taintsPerRun limits how many taints are set or removed at once, which keeps the step of a large group well within its

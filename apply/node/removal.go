@@ -100,7 +100,7 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
 	switch paused := m.cfg.Paused.Code != ""; {
 	case paused && w.Draining && m.isStuck(ctx, w):
-		return pace.SetAside, nil
+		return pace.PostponeDrain, nil
 	case w.Draining:
 		return verb, nil
 	case paused && w.Blocked:
@@ -136,12 +136,12 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	switch verb {
 	case pace.Detach:
 		return condition.Of(condition.InstanceDetached, "instance", w.ID, "group", m.group.Ref()), m.aws.detachForSurge(ctx, m.group.Name, w.ID)
-	case pace.SetAside:
+	case pace.PostponeDrain:
 		if err := m.registerWorker(ctx, w.ID, w.balancers); err != nil {
 			return reason, err
 		}
-		left := cmp.Or(w.progress.Sentence(), "it is schedulable again")
-		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.SetAside(ctx, w.node)
+		left := cmp.Or(w.progress.Describe(), "it is schedulable again")
+		return condition.Of(condition.DrainPostponed, "what", "instance "+w.ID, "why", left), m.cfg.Kubernetes.PostponeDrain(ctx, w.node)
 	case pace.Replace, pace.Remove:
 	}
 	if w.hasNode && !w.drainAdvanced {

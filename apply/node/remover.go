@@ -41,10 +41,10 @@ type Kubernetes interface {
 	Cordon(ctx context.Context, node kube.Node) error
 	// Drain advances a drain, and returns what is left.
 	Drain(ctx context.Context, node kube.Node, options kube.DrainOptions) (kube.Progress, error)
-	// SetAside uncordons a node that cannot be drained now, and marks it for a later attempt.
-	SetAside(ctx context.Context, node kube.Node) error
-	// Release uncordons a node that is no longer to be removed.
-	Release(ctx context.Context, node kube.Node) error
+	// PostponeDrain uncordons a node that cannot be drained now, and marks it for a later attempt.
+	PostponeDrain(ctx context.Context, node kube.Node) error
+	// Uncordon uncordons a node that is no longer to be removed.
+	Uncordon(ctx context.Context, node kube.Node) error
 	// SetTaint adds or removes the taint that makes the scheduler prefer other nodes.
 	SetTaint(ctx context.Context, node kube.Node, tainted bool) error
 }
@@ -68,9 +68,9 @@ type Config struct {
 	// Plan says which instances to remove. Rolling has the rolling update settings of each group.
 	Plan    diff.Plan
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Proceeds is false if only work in flight may continue. Paused is then the reason, if there is a plan.
-	Proceeds bool
-	Paused   condition.Condition
+	// AppliesPlan is false if only work in flight may continue. Paused is then the reason, if there is a plan.
+	AppliesPlan bool
+	Paused      condition.Condition
 }
 
 // A Remover removes the nodes of one cluster during one reconcile. Each method does as much as is possible now, and returns a

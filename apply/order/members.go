@@ -25,9 +25,9 @@ func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Statu
 		}
 		previous := chain[i-1].Change
 		s.After = []topology.Ref{previous.Ref}
-		s.Why = "one control-plane node at a time: it comes after " + previous.Ref.String() + ", when that member is a healthy voter again"
+		s.OrderReason = "one control-plane node at a time: it comes after " + previous.Ref.String() + ", when that member is a healthy voter again"
 		if previous.Member.From.Name == s.Change.Member.From.Name {
-			s.Why = "it is replaced together with " + previous.Ref.String()
+			s.OrderReason = "it is replaced together with " + previous.Ref.String()
 		}
 	}
 	return chain

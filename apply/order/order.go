@@ -31,8 +31,8 @@ type Step struct {
 	Change diff.Change
 	// After lists the changes that must be done first, sorted.
 	After []topology.Ref
-	// Why explains the step's position to the user.
-	Why string
+	// OrderReason explains the step's position to the user.
+	OrderReason string
 	// Zone is the availability zone whose control-plane instance the step may take down. It is empty for other steps.
 	Zone string
 	// Takeover is the load balancer that the step moves traffic to, which must be ready before the step starts. It is zero for
@@ -183,7 +183,7 @@ func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) 
 		why = "access is revoked as soon as the new rules are in place"
 	}
 	for _, c := range revocations {
-		steps = append(steps, Step{Change: c, After: topology.SortRefs(added), Why: why})
+		steps = append(steps, Step{Change: c, After: topology.SortRefs(added), OrderReason: why})
 	}
 	return steps
 }
@@ -316,7 +316,7 @@ func orderByDependency(changes []diff.Change, earlier []Step) []Step {
 		if len(after) > 0 {
 			why = "it needs " + printable.JoinFirst(after, 3, ", ")
 		}
-		steps = append(steps, Step{Change: c, After: after, Why: why})
+		steps = append(steps, Step{Change: c, After: after, OrderReason: why})
 	}
 	return steps
 }
@@ -329,7 +329,7 @@ func afterAll(changes []diff.Change, earlier []Step, why string) []Step {
 	}
 	steps := make([]Step, 0, len(changes))
 	for _, c := range changes {
-		steps = append(steps, Step{Change: c, After: after, Why: why})
+		steps = append(steps, Step{Change: c, After: after, OrderReason: why})
 	}
 	return steps
 }
@@ -342,9 +342,9 @@ func orderByReverseDependency(changes []diff.Change, earlier []Step, why string)
 	steps := make([]Step, 0, len(changes))
 	for _, c := range changes {
 		dependents := findDependents(c.Ref, changes)
-		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(after), dependents...)), Why: why}
+		step := Step{Change: c, After: topology.SortRefs(append(slices.Clone(after), dependents...)), OrderReason: why}
 		if len(dependents) > 0 {
-			step.Why = why + ", and " + printable.JoinFirst(dependents, 3, ", ") + " must be gone first"
+			step.OrderReason = why + ", and " + printable.JoinFirst(dependents, 3, ", ") + " must be gone first"
 		}
 		steps = append(steps, step)
 	}

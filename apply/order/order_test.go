@@ -88,7 +88,7 @@ func TestEveryStepStandsBehindWhatItWaitsFor(t *testing.T) {
 				t.Errorf("%s waits for %s, which does not stand before it", s.Change.Ref, earlier)
 			}
 		}
-		if s.Why == "" {
+		if s.OrderReason == "" {
 			t.Errorf("%s does not say why it stands there", s.Change.Ref)
 		}
 	}

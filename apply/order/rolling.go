@@ -13,16 +13,16 @@ import (
 // A Status holds the state that decides the rollout order, by Auto Scaling group. A missing group has the zero state.
 type Status map[topology.Ref]Node
 
-// A Node is the state of a control-plane group's instance. For other groups, only Begun and Unfinished are used.
+// A Node is the state of a control-plane group's instance. For other groups, only Leaving and RolloutInProgress are used.
 type Node struct {
 	// Unhealthy describes what is wrong with the node. It is empty if the node is healthy.
 	Unhealthy string
-	// Begun is true if the instance has already been taken out of service to be replaced.
-	Begun bool
-	// Unfinished is true from the start of a group's rollout until its new instances have been validated.
-	Unfinished bool
-	// Leads lists the etcd clusters whose leader runs on the node, sorted.
-	Leads []string
+	// Leaving is true if the instance has already been taken out of service to be replaced.
+	Leaving bool
+	// RolloutInProgress is true from the start of a group's rollout until its new instances have been validated.
+	RolloutInProgress bool
+	// LedEtcdClusters lists the etcd clusters whose leader runs on the node, sorted.
+	LedEtcdClusters []string
 }
 
 // rolloutRank returns the node's position in a rollout, lowest first. An unhealthy node goes first, because replacing it costs
@@ -32,11 +32,11 @@ func (n Node) rolloutRank() int {
 	switch {
 	case n.Unhealthy != "":
 		return 0
-	case n.Begun:
+	case n.Leaving:
 		return 1
-	case n.Unfinished:
+	case n.RolloutInProgress:
 		return 2
-	case len(n.Leads) == 0:
+	case len(n.LedEtcdClusters) == 0:
 		return 3
 	}
 	return 4
@@ -47,10 +47,10 @@ func (n Node) rankReason() string {
 	switch {
 	case n.Unhealthy != "":
 		return "it is unhealthy: " + n.Unhealthy
-	case n.Begun, n.Unfinished:
+	case n.Leaving, n.RolloutInProgress:
 		return "its replacement has begun"
-	case len(n.Leads) > 0:
-		return "it leads etcd " + strings.Join(n.Leads, " and ")
+	case len(n.LedEtcdClusters) > 0:
+		return "it leads etcd " + strings.Join(n.LedEtcdClusters, " and ")
 	}
 	return ""
 }
@@ -105,11 +105,11 @@ func limitParallelism(steps []Step, lanes int) []Step {
 	}
 	for i := 1; i < len(steps); i++ {
 		if s := &steps[i]; i < lanes {
-			s.Why = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
+			s.OrderReason = fmt.Sprintf("%s: in parallel with %s, after its first new node has passed", limit, steps[0].Change.Ref)
 		} else {
 			previous := steps[i-lanes].Change.Ref
 			s.After = []topology.Ref{previous}
-			s.Why = fmt.Sprintf("%s: it comes after %s", limit, previous)
+			s.OrderReason = fmt.Sprintf("%s: it comes after %s", limit, previous)
 		}
 	}
 	return steps
@@ -127,13 +127,13 @@ func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []St
 		if i > 0 {
 			previous := chain[i-1]
 			s.After = []topology.Ref{previous.Change.Ref}
-			s.Why = fmt.Sprintf("one control-plane zone at a time: %s comes after %s", s.Zone, previous.Zone)
+			s.OrderReason = fmt.Sprintf("one control-plane zone at a time: %s comes after %s", s.Zone, previous.Zone)
 			if s.Zone == previous.Zone {
-				s.Why = fmt.Sprintf("one control-plane instance at a time: that of %s comes after that of %s", s.Change.Ref, previous.Change.Ref)
+				s.OrderReason = fmt.Sprintf("one control-plane instance at a time: that of %s comes after that of %s", s.Change.Ref, previous.Change.Ref)
 			}
 		}
 		if rankReason := status[s.Change.Ref].rankReason(); rankReason != "" && len(chain) > 1 {
-			s.Why += "; " + rankReason
+			s.OrderReason += "; " + rankReason
 		}
 	}
 	return chain

@@ -29,12 +29,12 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 	}{
 		"whoever knows nothing goes by zone":            {nil, []*topology.AutoScalingGroup{&a, &b, &c}, "comes after"},
 		"equals go by zone":                             {Status{a.Ref(): {}, b.Ref(): {}, c.Ref(): {}}, []*topology.AutoScalingGroup{&a, &b, &c}, "comes after"},
-		"a leader goes last":                            {Status{a.Ref(): {Leads: []string{"main"}}}, []*topology.AutoScalingGroup{&b, &c, &a}, "; it leads etcd main"},
-		"leaders of both go last, by zone":              {Status{b.Ref(): {Leads: []string{"main"}}, a.Ref(): {Leads: []string{"events"}}}, []*topology.AutoScalingGroup{&c, &a, &b}, "; it leads etcd main"},
+		"a leader goes last":                            {Status{a.Ref(): {LedEtcdClusters: []string{"main"}}}, []*topology.AutoScalingGroup{&b, &c, &a}, "; it leads etcd main"},
+		"leaders of both go last, by zone":              {Status{b.Ref(): {LedEtcdClusters: []string{"main"}}, a.Ref(): {LedEtcdClusters: []string{"events"}}}, []*topology.AutoScalingGroup{&c, &a, &b}, "; it leads etcd main"},
 		"an unhealthy one goes first":                   {Status{c.Ref(): {Unhealthy: "no volume"}}, []*topology.AutoScalingGroup{&c, &a, &b}, "comes after"},
-		"even if it leads":                              {Status{c.Ref(): {Unhealthy: "an alarm", Leads: []string{"main"}}}, []*topology.AutoScalingGroup{&c, &a, &b}, "comes after"},
-		"what was begun goes on":                        {Status{b.Ref(): {Begun: true, Leads: []string{"main"}}}, []*topology.AutoScalingGroup{&b, &a, &c}, "comes after"},
-		"an unhealthy one before the one that is begun": {Status{b.Ref(): {Begun: true}, c.Ref(): {Unhealthy: "gone"}}, []*topology.AutoScalingGroup{&c, &b, &a}, "comes after"},
+		"even if it leads":                              {Status{c.Ref(): {Unhealthy: "an alarm", LedEtcdClusters: []string{"main"}}}, []*topology.AutoScalingGroup{&c, &a, &b}, "comes after"},
+		"what was begun goes on":                        {Status{b.Ref(): {Leaving: true, LedEtcdClusters: []string{"main"}}}, []*topology.AutoScalingGroup{&b, &a, &c}, "comes after"},
+		"an unhealthy one before the one that is begun": {Status{b.Ref(): {Leaving: true}, c.Ref(): {Unhealthy: "gone"}}, []*topology.AutoScalingGroup{&c, &b, &a}, "comes after"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, b), change(diff.Roll, c), change(diff.Roll, a)}}, tc.now)
@@ -45,7 +45,7 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 			if got := rolled(steps); !slices.Equal(got, want) {
 				t.Errorf("%v, want %v", got, want)
 			}
-			if why := steps[2].Why; !strings.Contains(why, tc.why) {
+			if why := steps[2].OrderReason; !strings.Contains(why, tc.why) {
 				t.Errorf("the last says %q", why)
 			}
 			for i := 1; i < 3; i++ {
@@ -60,8 +60,8 @@ func TestWhichControlPlaneNodeGoesFirst(t *testing.T) {
 func TestTheReasonOfAnUnhealthyControlPlaneNodeIsInThePlan(t *testing.T) {
 	a, b := master("a"), master("b")
 	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, b)}}, Status{b.Ref(): {Unhealthy: "its volume is gone"}})
-	if !strings.Contains(steps[0].Why, "it is unhealthy: its volume is gone") {
-		t.Errorf("%q", steps[0].Why)
+	if !strings.Contains(steps[0].OrderReason, "it is unhealthy: its volume is gone") {
+		t.Errorf("%q", steps[0].OrderReason)
 	}
 }
 
@@ -82,8 +82,8 @@ func TestRolesFollowEachOther(t *testing.T) {
 		}
 	}
 	for i, why := range []string{"nothing has to change first", "API servers follow the control plane", "workers follow API servers", "one group at a time: it comes after autoscaling-group/nodes-1", "bastions follow workers"} {
-		if steps[i].Why != why {
-			t.Errorf("%s: %q, want %q", steps[i].Change.Ref, steps[i].Why, why)
+		if steps[i].OrderReason != why {
+			t.Errorf("%s: %q, want %q", steps[i].Change.Ref, steps[i].OrderReason, why)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T)
 		plan.Changes = append(plan.Changes, change(diff.Roll, topology.AutoScalingGroup{Name: name, Role: topology.Worker}))
 	}
 	var got []string
-	for _, s := range Steps(plan, Status{plan.Changes[2].Ref: {Unfinished: true}}) {
+	for _, s := range Steps(plan, Status{plan.Changes[2].Ref: {RolloutInProgress: true}}) {
 		got = append(got, s.Change.Ref.Name)
 		for _, ref := range s.After {
 			got[len(got)-1] += " after " + ref.Name
@@ -108,12 +108,12 @@ func TestWorkerGroupsShareTheBudgetAndAGroupThatHasBegunStaysFirst(t *testing.T)
 func TestTwoControlPlaneNodesOfOneZoneGoOneByOne(t *testing.T) {
 	a, other, b := master("a"), master("a"), master("b")
 	other.Name = "master-a-2.ha"
-	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other), change(diff.Roll, b)}}, Status{a.Ref(): {Leads: []string{"main"}}})
+	steps := Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other), change(diff.Roll, b)}}, Status{a.Ref(): {LedEtcdClusters: []string{"main"}}})
 	if got := rolled(steps); !slices.Equal(got, []string{other.Name, b.Name, a.Name}) {
 		t.Errorf("%v", got)
 	}
 	steps = Steps(diff.Plan{Changes: []diff.Change{change(diff.Roll, a), change(diff.Roll, other)}}, nil)
-	if len(steps[1].After) != 1 || !strings.Contains(steps[1].Why, "one control-plane instance at a time") {
+	if len(steps[1].After) != 1 || !strings.Contains(steps[1].OrderReason, "one control-plane instance at a time") {
 		t.Errorf("%+v", steps[1])
 	}
 }
@@ -121,7 +121,7 @@ func TestTwoControlPlaneNodesOfOneZoneGoOneByOne(t *testing.T) {
 // ADR 3: the order is sufficient without the gate.
 func TestNoTwoControlPlaneGroupsCanRollAtOnceWhateverIsObserved(t *testing.T) {
 	leads := []string{"main"}
-	states := []Node{{}, {Begun: true}, {Leads: leads}, {Unhealthy: "down"}, {Unhealthy: "down", Begun: true, Leads: leads}}
+	states := []Node{{}, {Leaving: true}, {LedEtcdClusters: leads}, {Unhealthy: "down"}, {Unhealthy: "down", Leaving: true, LedEtcdClusters: leads}}
 	a, b, c := master("a").Ref(), master("b").Ref(), master("c").Ref()
 	for i := range 5 * 5 * 5 {
 		now := Status{a: states[i%5], b: states[i/5%5], c: states[i/25]}

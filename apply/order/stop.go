@@ -34,7 +34,7 @@ func orderStop(plan diff.Plan, changes []diff.Change) []Step {
 		s.Early = false
 		if len(s.After) == 0 {
 			s.After = stopped
-			s.Why = "the cluster stops first"
+			s.OrderReason = "the cluster stops first"
 		}
 		steps = append(steps, s)
 	}

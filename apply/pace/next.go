@@ -51,8 +51,8 @@ const (
 	Replace Verb = "replace"
 	// Remove drains and terminates the instance without a replacement, so the group shrinks. Repeating the action resumes it.
 	Remove Verb = "end"
-	// SetAside makes a blocked node schedulable again, and postpones it until the other instances are done.
-	SetAside Verb = "set aside"
+	// PostponeDrain makes a blocked node schedulable again, and postpones it until the other instances are done.
+	PostponeDrain Verb = "set aside"
 )
 
 // An Action is an operation to perform now on the instance with the given ID.
@@ -194,7 +194,7 @@ func (s groupState) continueDrains() []Action {
 		switch {
 		case !inst.Draining:
 		case s.Settings.SurgeOnly, inst.Blocked && inst.Ready && othersWaiting:
-			actions = append(actions, Action{SetAside, inst.ID})
+			actions = append(actions, Action{PostponeDrain, inst.ID})
 		default:
 			actions = append(actions, Action{Replace, inst.ID})
 		}

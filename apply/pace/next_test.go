@@ -225,7 +225,7 @@ func (w *play) carryOut(d Decision) {
 		switch a.Verb {
 		case Detach:
 			m.Detached = true
-		case SetAside:
+		case PostponeDrain:
 			m.Draining = false
 		case Replace:
 			if m.Draining && !m.Blocked {

@@ -1,7 +1,7 @@
 // Package quorum decides whether a set of etcd members may be down at the same time.
 //
 // Start with [Decide], which applies the rules in rules.go in order. kops runs two etcd clusters on the same instances, so
-// callers get a verdict for each, and combine the verdicts with [All].
+// callers get a verdict for each, and combine the verdicts with [Strictest].
 //
 // All functions are pure. The package imports only condition, so that it can be read and tested alone.
 package quorum
@@ -98,9 +98,9 @@ func Decide(c Cluster, out func(Member) bool) Verdict {
 	return Verdict{Answer: Proceed, Cluster: c.Name, Margin: q.margin, Reason: q.proceedReason()}
 }
 
-// All returns the strictest verdict, or the first of several that are equally strict. An instance with members of several etcd
-// clusters may only be removed if all clusters agree. With no verdicts, All refuses.
-func All(vs ...Verdict) Verdict {
+// Strictest returns the strictest verdict, or the first of several that are equally strict. An instance with members of several
+// etcd clusters may only be removed if all clusters agree. With no verdicts, Strictest refuses.
+func Strictest(vs ...Verdict) Verdict {
 	if len(vs) == 0 {
 		return Verdict{Answer: Refuse, Reason: condition.Of(condition.EtcdNotChecked)}
 	}

@@ -299,12 +299,12 @@ func TestTheStrictestVerdictSpeaksForAll(t *testing.T) {
 		{"a verdict nobody filled in", []Verdict{verdict(Proceed, "main"), {}}, Verdict{}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := All(tc.in...); !reflect.DeepEqual(got, tc.want) {
+			if got := Strictest(tc.in...); !reflect.DeepEqual(got, tc.want) {
 				t.Errorf("got %+v, want %+v", got, tc.want)
 			}
 		})
 	}
-	if v := All(); v.Answer != Refuse || v.Reason.Code == "" {
+	if v := Strictest(); v.Answer != Refuse || v.Reason.Code == "" {
 		t.Errorf("nobody asked: %+v", v)
 	}
 }

@@ -92,7 +92,7 @@ func dimensionsOf(t task[topology.Alarm]) []cwtypes.Dimension {
 func (a alarms) updateTags(ctx context.Context, name string, tags tagChange) error {
 	arn, err := a.findARN(ctx, name)
 	if err == nil && arn == nil {
-		err = condition.Wait(NotShown("the alarm"))
+		err = condition.Wait(NotVisibleYet("the alarm"))
 	}
 	if err == nil {
 		_, err = a.clients.CloudWatch.TagResource(ctx, &cloudwatch.TagResourceInput{ResourceARN: arn, Tags: alarmTags(tags.set)})

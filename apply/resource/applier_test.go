@@ -41,8 +41,8 @@ func TestAWatcherOnlyDescribesAndKnowsNoMemberThatItCannotReach(t *testing.T) {
 		if m.Instance == "" || !m.Address.IsValid() || m.Launched.IsZero() {
 			t.Errorf("the instance is not known: %+v", m)
 		}
-		if !strings.Contains(condition.Join(m.Missing).String(), "volume/"+resource.AVolume().Name+" is not attached") {
-			t.Errorf("missing: %v", m.Missing)
+		if !strings.Contains(condition.Join(m.FailedChecks).String(), "volume/"+resource.AVolume().Name+" is not attached") {
+			t.Errorf("missing: %v", m.FailedChecks)
 		}
 		want := quorum.Healthy
 		if etcd == nil {

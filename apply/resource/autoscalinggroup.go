@@ -19,7 +19,7 @@ import (
 // GroupBusy is the reason to wait while Auto Scaling refuses a change of a group.
 var GroupBusy = BusyWith("the group's last change")
 
-var groupNotVisible = NotShown("the new group")
+var groupNotVisible = NotVisibleYet("the new group")
 
 // autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. Updates never change the pinned
 // launch template version or replace instances, because both need the quorum gate.
@@ -83,9 +83,9 @@ func (g Groups) create(ctx context.Context, t task[topology.AutoScalingGroup]) (
 		MaxInstanceLifetime: awsapi.Int32OrNil(want.MaxInstanceLifetime), Tags: groupTags(want.Name, want.Tags, true),
 	})
 	if err != nil && isPropagating(err) {
-		return "", condition.Wait(NotShown("the new instance profile or template"))
+		return "", condition.Wait(NotVisibleYet("the new instance profile or template"))
 	}
-	return want.Name, WaitIfBusy(err, NotShown("all that the group needs"))
+	return want.Name, WaitIfBusy(err, NotVisibleYet("all that the group needs"))
 }
 
 // latestTemplateSpec refers to the latest version of the group's launch template by number. With $Latest, Auto Scaling could

@@ -100,9 +100,9 @@ func (b BootFiles) Read(ctx context.Context, group, version string) ([]topology.
 	return b.readArchive(ctx, b.ids(), group, version)
 }
 
-// Keep archives a group's current boot files before its rollout starts. If kops wrote them, they are not archived yet. It skips
+// Archive archives a group's current boot files before its rollout starts. If kops wrote them, they are not archived yet. It skips
 // files that do not match the hash in the group's user data.
-func (b BootFiles) Keep(ctx context.Context, have topology.Resource, version string) error {
+func (b BootFiles) Archive(ctx context.Context, have topology.Resource, version string) error {
 	group, hasBootFiles := groupWithBootFiles(have)
 	if !hasBootFiles || !group.HasMatchingBootConfig() {
 		return nil
@@ -181,7 +181,7 @@ func (b BootFiles) CorrectDrift(ctx context.Context, c diff.Change) error {
 // Restore writes the archived boot files of the version that the group is pinned to. It reports whether the archive had any.
 func (b BootFiles) Restore(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	live, err := b.groups.Group(ctx, group.Name)
-	if err != nil || !live.Templated {
+	if err != nil || !live.UsesLaunchTemplate {
 		return false, err
 	}
 	files, err := b.Read(ctx, group.Name, live.Pinned)

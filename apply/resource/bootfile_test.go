@@ -59,7 +59,7 @@ func (w world) reconcile(t *testing.T, in apply.Input, want ...topology.Resource
 	wanted := w.Topology(t, want...)
 	clients := w.Clients()
 	state, err := actual.Observe(t.Context(), clients, actual.Scope{
-		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, Named: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
+		Cluster: resource.TestCluster, Region: resource.TestRegion, Images: []string{resource.TestImage}, NamedInManifest: []topology.Ref{resource.ARole().Ref(), resource.AnInstanceProfile().Ref()},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +210,7 @@ func TestAGroupThatWaitsGetsItsTemplateAtOnceIfTheOldOneCannotJoin(t *testing.T)
 		w.reconcile(t, apply.Input{Target: apply.Target{Steps: append(steps, failing)}}, next...)
 
 		live, err := w.client().Groups.Group(t.Context(), "nodes."+resource.TestCluster)
-		if from := repair.ParseMarks(live.Marks).From; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
+		if from := repair.ParseMarks(live.Marks).RolledFrom; err != nil || live.Pinned == "2" != pinned || from.Irreversible != pinned {
 			t.Errorf("with the %s key pair it is pinned to version %s, and marked %q (%v)", keypair, live.Pinned, from, err)
 		}
 		w.boots(t, "nodes."+resource.TestCluster)

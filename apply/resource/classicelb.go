@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var classicBusy = NotShown("the Classic load balancer, or what it needs,")
+var classicBusy = NotVisibleYet("the Classic load balancer, or what it needs,")
 
 // classicELBs returns the handler for Classic load balancers. The ID is the name, which is unique within a region.
 func (e env) classicELBs() kindHandler {

@@ -49,7 +49,7 @@ func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], confl
 	case err != nil:
 		return "", err
 	case have == nil:
-		return "", condition.Wait(NotShown("the record"))
+		return "", condition.Wait(NotVisibleYet("the record"))
 	case have.AliasTarget == nil && t.want.Alias.IsZero(), isSameAlias(have.AliasTarget, set.AliasTarget):
 		return zone + "/" + t.want.Ref().Name, nil
 	}
@@ -72,7 +72,7 @@ func (d dnsRecords) desiredRecordSet(ctx context.Context, t task[topology.DNSRec
 	}
 	if balancer := t.idOf(t.want.Alias); balancer != nil {
 		set.AliasTarget, err = d.aliasTarget(ctx, t.want.Alias.Kind, *balancer)
-		return zone, set, WaitIfBusy(err, NotShown("the new load balancer"))
+		return zone, set, WaitIfBusy(err, NotVisibleYet("the new load balancer"))
 	}
 	set.TTL = aws.Int64(int64(t.want.TTL))
 	for _, v := range t.want.Values {

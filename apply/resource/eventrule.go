@@ -37,7 +37,7 @@ func (e env) eventRules() kindHandler {
 			{"target", r.putTarget, onCreateAndChange},
 		},
 		remove:   r.remove,
-		notReady: NotShown("the new rule"), inUse: ruleBusy,
+		notReady: NotVisibleYet("the new rule"), inUse: ruleBusy,
 	})
 }
 

@@ -28,7 +28,7 @@ func (e env) iamRoles() kindHandler {
 		adopt: func(ctx context.Context, t task[topology.IAMRole], conflict error) (string, error) {
 			out, err := r.clients.IAM.GetRole(ctx, &iam.GetRoleInput{RoleName: &t.want.Name})
 			if err != nil {
-				return "", WaitIfBusy(err, NotShown("the role"))
+				return "", WaitIfBusy(err, NotVisibleYet("the role"))
 			}
 			if !hasIAMOwnershipTag(r.cluster, out.Role.Tags) {
 				return "", foreignNameError(t.want.Ref(), conflict)
@@ -65,7 +65,7 @@ func (r iamRoles) setTrustPolicy(ctx context.Context, t task[topology.IAMRole]) 
 // not have propagated yet. For any other role, the error means that the policy is wrong.
 func awaitPrincipal(role topology.IAMRole, err error) error {
 	if !role.Provider.IsZero() && awsapi.IsUnknownPrincipal(err) {
-		return &condition.WaitError{Reason: NotShown("the new OIDC provider"), Refused: true}
+		return &condition.WaitError{Reason: NotVisibleYet("the new OIDC provider"), Refused: true}
 	}
 	return err
 }

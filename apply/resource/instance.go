@@ -107,7 +107,7 @@ func (m Instances) Detach(ctx context.Context, advice repair.Advice, now time.Ti
 	if err != nil {
 		return err
 	}
-	volume := repair.Volume{HolderState: state, Attached: advice.Attached}
+	volume := repair.Volume{InstanceState: state, AttachedAt: advice.AttachedAt}
 	force := advice.Verb == repair.ForceDetach
 	if !volume.CanDetach(force, now) {
 		return &condition.WaitError{Reason: condition.Of(condition.VolumeKept, "state", state), Idle: true}

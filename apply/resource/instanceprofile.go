@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var profileNotPropagated = NotShown("the new profile or its role")
+var profileNotPropagated = NotVisibleYet("the new profile or its role")
 
 // instanceProfiles returns the handler for IAM instance profiles. A profile's ID is its name.
 func (e env) instanceProfiles() kindHandler {

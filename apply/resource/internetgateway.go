@@ -29,7 +29,7 @@ func (e env) internetGateways() kindHandler {
 		updateTags: e.tagEC2,
 		fields:     []fieldUpdater[topology.InternetGateway]{{"vpc", g.attach, onCreateAndChange}},
 		remove:     g.remove,
-		notReady:   NotShown("the new gateway or its VPC"), inUse: usedBy("a VPC"),
+		notReady:   NotVisibleYet("the new gateway or its VPC"), inUse: usedBy("a VPC"),
 	})
 }
 

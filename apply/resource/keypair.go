@@ -58,7 +58,7 @@ func (k keyPairs) findID(ctx context.Context, name string) (string, error) {
 func (k keyPairs) updateTags(ctx context.Context, name string, tags tagChange) error {
 	id, err := k.findID(ctx, name)
 	if err == nil && id == "" {
-		err = condition.Wait(NotShown("the key pair"))
+		err = condition.Wait(NotVisibleYet("the key pair"))
 	}
 	if err != nil {
 		return err

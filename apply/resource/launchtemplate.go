@@ -99,12 +99,12 @@ func (l launchTemplates) updateContent(ctx context.Context, t task[topology.Laun
 	}
 	version, err := l.createVersion(ctx, t, data)
 	if err != nil {
-		return WaitIfBusy(err, NotShown("the template"))
+		return WaitIfBusy(err, NotVisibleYet("the template"))
 	}
 	t.ids[latestRef] = version
 	// The default version matters only to users and other tools. Quorate pins its groups to version numbers.
 	_, err = l.clients.EC2.ModifyLaunchTemplate(ctx, &ec2.ModifyLaunchTemplateInput{LaunchTemplateId: &t.id, DefaultVersion: &version})
-	return WaitIfBusy(err, NotShown("the new version"))
+	return WaitIfBusy(err, NotVisibleYet("the new version"))
 }
 
 // resolveVersionAlias returns the version number that $Latest or $Default stands for. An empty alias means $Default. latest is
@@ -118,7 +118,7 @@ func (l launchTemplates) resolveVersionAlias(ctx context.Context, id, alias, lat
 		return "", err
 	}
 	if len(out.LaunchTemplates) != 1 {
-		return "", condition.Wait(NotShown("the template"))
+		return "", condition.Wait(NotVisibleYet("the template"))
 	}
 	return formatVersion(out.LaunchTemplates[0].DefaultVersionNumber), nil
 }

@@ -22,7 +22,7 @@ func (e env) listeners() kindHandler {
 				LoadBalancerArn: t.idOf(t.want.LoadBalancer), Port: aws.Int32(int32(t.want.Port)), Protocol: elbtypes.ProtocolEnum(t.want.Protocol),
 				DefaultActions: forwardActions(t), Certificates: certificatesOf(t.want), SslPolicy: awsapi.StringOrNil(t.want.SSLPolicy),
 			}, func(out *elb.CreateListenerOutput) *string { return out.Listeners[0].ListenerArn })
-			return arn, WaitIfBusy(err, NotShown("the new load balancer or target group"))
+			return arn, WaitIfBusy(err, NotVisibleYet("the new load balancer or target group"))
 		},
 		adopt:    l.adopt,
 		fields:   []fieldUpdater[topology.Listener]{{"*", l.modify, onChange}},
@@ -45,7 +45,7 @@ func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error
 			return aws.ToString(listener.ListenerArn), nil
 		}
 	}
-	return "", condition.Wait(NotShown("the listener"))
+	return "", condition.Wait(NotVisibleYet("the listener"))
 }
 
 func forwardActions(t task[topology.Listener]) []elbtypes.Action {

@@ -23,7 +23,7 @@ func (e env) loadBalancers() kindHandler {
 		adopt: func(ctx context.Context, t task[topology.LoadBalancer], conflict error) (string, error) {
 			out, err := e.clients.ELB.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{Names: []string{t.want.AWSName}})
 			if err != nil {
-				return "", WaitIfBusy(err, NotShown("the load balancer"))
+				return "", WaitIfBusy(err, NotVisibleYet("the load balancer"))
 			}
 			return e.adoptELB(ctx, t.want.Ref(), out.LoadBalancers[0].LoadBalancerArn, conflict)
 		},
@@ -61,7 +61,7 @@ func (l loadBalancers) create(ctx context.Context, t task[topology.LoadBalancer]
 		Name: &want.AWSName, Type: elbtypes.LoadBalancerTypeEnumNetwork, Scheme: scheme, SubnetMappings: subnetMappings(t),
 		SecurityGroups: t.idsOf(want.SecurityGroups), IpAddressType: elbtypes.IpAddressType(want.AddressType), Tags: elbTags(want.Tags),
 	}, func(out *elb.CreateLoadBalancerOutput) *string { return out.LoadBalancers[0].LoadBalancerArn })
-	return arn, WaitIfBusy(err, NotShown("the new subnets or security groups"))
+	return arn, WaitIfBusy(err, NotVisibleYet("the new subnets or security groups"))
 }
 
 func subnetMappings(t task[topology.LoadBalancer]) []elbtypes.SubnetMapping {

@@ -29,7 +29,7 @@ func (w world) client() *resource.Client {
 
 func (w world) remover(plan diff.Plan) *node.Remover {
 	return node.NewRemover(node.Config{
-		Clients: w.Clients(), Resources: w.client(), Health: &monitor.Monitor{}, CheckPause: apply.NeverPaused, Now: w.Region().Now, Plan: plan, Proceeds: true,
+		Clients: w.Clients(), Resources: w.client(), Health: &monitor.Monitor{}, CheckPause: apply.NeverPaused, Now: w.Region().Now, Plan: plan, AppliesPlan: true,
 	})
 }
 

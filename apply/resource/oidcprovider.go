@@ -40,7 +40,7 @@ type oidcProviders struct{ env }
 
 // adopt returns the ARN of the issuer's existing provider if the cluster owns it.
 func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
-	notVisible := NotShown("the provider")
+	notVisible := NotVisibleYet("the provider")
 	list, err := p.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})
 	if err != nil {
 		return "", err

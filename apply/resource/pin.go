@@ -19,7 +19,7 @@ func (g Groups) Describe(ctx context.Context, group topology.AutoScalingGroup) (
 		return asgtypes.AutoScalingGroup{}, err
 	}
 	if len(found) == 0 {
-		return asgtypes.AutoScalingGroup{}, condition.Wait(NotShown("the group"))
+		return asgtypes.AutoScalingGroup{}, condition.Wait(NotVisibleYet("the group"))
 	}
 	return found[0], nil
 }
@@ -35,7 +35,7 @@ func (g Groups) pinToLatestVersion(ctx context.Context, group topology.AutoScali
 		AutoScalingGroupName: aws.String(group.Name), LaunchTemplate: plainTemplate, MixedInstancesPolicy: mixedPolicy,
 	})
 	if err != nil && isPropagating(err) {
-		return condition.Wait(NotShown("the new version of the template"))
+		return condition.Wait(NotVisibleYet("the new version of the template"))
 	}
 	return WaitIfBusy(err, GroupBusy)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var queueNotVisible = NotShown("the new queue")
+var queueNotVisible = NotVisibleYet("the new queue")
 
 // queues returns the handler for SQS queues. A queue's ID is its ARN, which event rules use as their target. SQS calls take the
 // queue's URL, which is resolved from its name.
@@ -91,7 +91,7 @@ func (q queues) createQueue(ctx context.Context, want topology.Queue) (url strin
 	})
 	switch {
 	case err != nil && awsapi.IsAlreadyExists(err):
-		return "", condition.Wait(NotShown("the queue"))
+		return "", condition.Wait(NotVisibleYet("the queue"))
 	case err != nil:
 		return "", WaitIfBusy(err, BusyWith("the deletion of a queue of the same name"))
 	}

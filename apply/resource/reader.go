@@ -49,7 +49,7 @@ func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers [
 func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 	spec := awsapi.LaunchTemplateOf(g)
 	group := controlplane.Group{
-		Marks: topology.Tags{}, Templated: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
+		Marks: topology.Tags{}, UsesLaunchTemplate: spec != nil, Desired: int(aws.ToInt32(g.DesiredCapacity)), Deleting: aws.ToString(g.Status) != "",
 		Suspended: slices.ContainsFunc(g.SuspendedProcesses, func(p asgtypes.SuspendedProcess) bool { return aws.ToString(p.ProcessName) == "Launch" }),
 	}
 	if spec != nil {
@@ -90,7 +90,7 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 		Instance: repair.Instance{
 			ID: aws.ToString(i.InstanceId), Version: awsapi.TagValue(i.Tags, tagTemplateVersion), Image: aws.ToString(i.ImageId), Launched: aws.ToTime(i.LaunchTime),
 		},
-		Timed: awsapi.TagValue(i.Tags, topology.TagReadyAfter) != "",
+		HasReadyAfterTag: awsapi.TagValue(i.Tags, topology.TagReadyAfter) != "",
 	}
 	if i.Placement != nil {
 		instance.Zone = aws.ToString(i.Placement.AvailabilityZone)

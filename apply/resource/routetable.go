@@ -38,7 +38,7 @@ func (e env) routeTables() kindHandler {
 		// Routes are created before subnets are associated, so that a subnet never uses a table without routes.
 		fields:   []fieldUpdater[topology.RouteTable]{{"routes", r.setRoutes, onCreateAndChange}, {"subnets", r.associateSubnets, onCreateAndChange}},
 		remove:   r.remove,
-		notReady: NotShown("the new route table"), inUse: usedBy("a subnet"),
+		notReady: NotVisibleYet("the new route table"), inUse: usedBy("a subnet"),
 	})
 }
 
@@ -135,7 +135,7 @@ func (r routeTables) replaceAssociation(ctx context.Context, table, subnet strin
 			return err
 		}
 	}
-	return condition.Wait(NotShown("the subnet's route table"))
+	return condition.Wait(NotVisibleYet("the subnet's route table"))
 }
 
 // remove disassociates the table from its subnets and deletes it. The subnets fall back to the VPC's main route table, which the

@@ -19,7 +19,7 @@ func (e env) securityGroupRules() kindHandler {
 	r := securityGroupRules{e}
 	return newKindHandler(handler[topology.SecurityGroupRule]{
 		create: r.create, adopt: r.adopt, updateTags: e.tagEC2, remove: r.remove,
-		notReady: NotShown("the new security group"), inUse: BusyWith("the rule"),
+		notReady: NotVisibleYet("the new security group"), inUse: BusyWith("the rule"),
 	})
 }
 
@@ -65,7 +65,7 @@ func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityG
 			return id, r.tagEC2(ctx, id, tagChange{set: t.want.Tags})
 		}
 	}
-	return "", condition.Wait(NotShown("the rule"))
+	return "", condition.Wait(NotVisibleYet("the rule"))
 }
 
 // permissionOf converts the desired rule to EC2's format.

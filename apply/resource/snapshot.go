@@ -40,11 +40,13 @@ func (b Snapshots) Backups(ctx context.Context, etcdByVolume map[string]string) 
 		startedAt, err := time.Parse(time.RFC3339, awsapi.TagValue(s.Tags, topology.TagBackup))
 		if etcd := etcdByVolume[aws.ToString(s.VolumeId)]; etcd != "" && err == nil {
 			found = append(found, controlplane.Backup{
-				ID: aws.ToString(s.SnapshotId), Etcd: etcd, Begun: startedAt, State: controlplane.BackupState(s.State), Progress: aws.ToString(s.Progress), Message: aws.ToString(s.StateMessage),
+				ID: aws.ToString(s.SnapshotId), Etcd: etcd, Started: startedAt, State: controlplane.BackupState(s.State), Progress: aws.ToString(s.Progress), Message: aws.ToString(s.StateMessage),
 			})
 		}
 	}
-	slices.SortFunc(found, func(a, b controlplane.Backup) int { return cmp.Or(b.Begun.Compare(a.Begun), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(found, func(a, b controlplane.Backup) int {
+		return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(a.ID, b.ID))
+	})
 	return found, nil
 }
 

@@ -86,7 +86,7 @@ func TestTheNewestThreeSnapshotsOfEachEtcdStay(t *testing.T) {
 	if len(found) != retainedSnapshots+1 { // the one taken after the last pruning, too
 		t.Errorf("%d snapshots stay", len(found))
 	}
-	if newest := b.now().Sub(found[0].Begun); newest != 10*time.Minute {
+	if newest := b.now().Sub(found[0].Started); newest != 10*time.Minute {
 		t.Errorf("the newest one is %s old", newest)
 	}
 	out, err := w.env.clients.EC2.DescribeSnapshots(t.Context(), &ec2.DescribeSnapshotsInput{SnapshotIds: []string{*theirs.SnapshotId}})
@@ -98,7 +98,7 @@ func TestTheNewestThreeSnapshotsOfEachEtcdStay(t *testing.T) {
 		t.Fatal(err)
 	}
 	tags := tagsOf(mine.Snapshots[0].Tags)
-	if begun := tags[topology.TagBackup]; begun != found[0].Begun.Format(time.RFC3339) || tags[topology.TagName] != aVolume().Name {
+	if begun := tags[topology.TagBackup]; begun != found[0].Started.Format(time.RFC3339) || tags[topology.TagName] != aVolume().Name {
 		t.Errorf("its tags do not say what it is of, or since when: %v", tags)
 	}
 }

@@ -26,7 +26,7 @@ func (e env) subnets() kindHandler {
 		// The IPv6 CIDR is added before the attributes that require one.
 		fields:   []fieldUpdater[topology.Subnet]{{"ipv6CIDR", s.addIPv6, onChange}, {"assignIPv6 dns64 hostnameType resourceNameA resourceNameAAAA", s.setAttributes, onCreateAndChange}},
 		remove:   sdkCall(e.clients.EC2.DeleteSubnet, func(t task[topology.Subnet], in *ec2.DeleteSubnetInput) { in.SubnetId = &t.id }),
-		notReady: NotShown("the new subnet or its VPC"), inUse: usedBy("something"),
+		notReady: NotVisibleYet("the new subnet or its VPC"), inUse: usedBy("something"),
 	})
 }
 
@@ -119,7 +119,7 @@ func (s subnets) resolveIPv6CIDR(ctx context.Context, t task[topology.Subnet]) (
 			return nthSubnet64(aws.ToString(a.Ipv6CidrBlock), index)
 		}
 	}
-	return nil, condition.Wait(NotShown("the VPC's IPv6 block"))
+	return nil, condition.Wait(NotVisibleYet("the VPC's IPv6 block"))
 }
 
 // nthSubnet64 returns the /64 with the given hexadecimal index within an IPv6 block.

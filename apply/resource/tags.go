@@ -48,7 +48,7 @@ type ec2Tagger interface {
 	DeleteTags(context.Context, *ec2.DeleteTagsInput, ...func(*ec2.Options)) (*ec2.DeleteTagsOutput, error)
 }
 
-var resourceNotPropagated = NotShown("the resource")
+var resourceNotPropagated = NotVisibleYet("the resource")
 
 // tagEC2 applies a tag change to any EC2 resource.
 func (e env) tagEC2(ctx context.Context, id string, tags tagChange) error {

@@ -108,7 +108,7 @@ func (takeover Takeover) findReplacement(ids topology.Bindings) (lb replacementL
 func (t Takeovers) checkReady(ctx context.Context, lb replacementLB) error {
 	out, err := t.api.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{lb.arn}})
 	if err != nil {
-		return WaitIfBusy(err, NotShown("the new load balancer"))
+		return WaitIfBusy(err, NotVisibleYet("the new load balancer"))
 	}
 	if state := out.LoadBalancers[0].State; state == nil || state.Code != elbtypes.LoadBalancerStateEnumActive {
 		return condition.Wait(loadBalancerBusy)
@@ -142,7 +142,7 @@ func (t Takeovers) healthyClassicInstances(ctx context.Context, name string) ([]
 func (t Takeovers) checkTargetsHealthy(ctx context.Context, lb replacementLB, ref topology.Ref, serving []string) error {
 	found, err := targetHealth(ctx, t.api, lb.targetGroups[ref])
 	if err != nil {
-		return WaitIfBusy(err, NotShown("the new target group"))
+		return WaitIfBusy(err, NotVisibleYet("the new target group"))
 	}
 	healthy := func(id string) bool { return found[id] == controlplane.TargetHealthy }
 	instances := slices.Sorted(maps.Keys(found))

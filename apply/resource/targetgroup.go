@@ -21,7 +21,7 @@ func (e env) targetGroups() kindHandler {
 		adopt: func(ctx context.Context, t task[topology.TargetGroup], conflict error) (string, error) {
 			out, err := e.clients.ELB.DescribeTargetGroups(ctx, &elb.DescribeTargetGroupsInput{Names: []string{t.want.Name}})
 			if err != nil {
-				return "", WaitIfBusy(err, NotShown("the target group"))
+				return "", WaitIfBusy(err, NotVisibleYet("the target group"))
 			}
 			return e.adoptELB(ctx, t.want.Ref(), out.TargetGroups[0].TargetGroupArn, conflict)
 		},
@@ -94,5 +94,5 @@ func (g targetGroups) setAttributes(ctx context.Context, t task[topology.TargetG
 		return nil
 	}
 	_, err := g.clients.ELB.ModifyTargetGroupAttributes(ctx, in)
-	return WaitIfBusy(err, NotShown("the new target group"))
+	return WaitIfBusy(err, NotVisibleYet("the new target group"))
 }

@@ -69,7 +69,7 @@ func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, inp
 		}
 		id, err := create(token)
 		if err != nil {
-			return "", WaitIfBusy(err, NotShown("all that it needs"))
+			return "", WaitIfBusy(err, NotVisibleYet("all that it needs"))
 		}
 		switch state, err := checkLiveness(ctx, id); {
 		case err != nil && state == resourceDead:
@@ -79,7 +79,7 @@ func (t clientTokens) createWithToken(ctx context.Context, ref topology.Ref, inp
 		case state == resourceLive:
 			return id, nil
 		case err != nil, state == resourceNotVisible:
-			return id, condition.Wait(NotShown(id))
+			return id, condition.Wait(NotVisibleYet(id))
 		}
 		deadIDs = append(deadIDs, id)
 	}

@@ -86,7 +86,7 @@ func (v volumes) modifyVolume(ctx context.Context, t task[topology.Volume]) erro
 		reason := condition.Of(condition.VolumeJustChanged, "hours", modificationCooldownHours)
 		return &condition.WaitError{Reason: reason.Suffix(" (AWS says " + awsapi.Code(err) + ")"), Idle: !t.change.HasPrefix("tags[")}
 	}
-	return WaitIfBusy(err, NotShown("the volume"))
+	return WaitIfBusy(err, NotVisibleYet("the volume"))
 }
 
 // modificationCooldownHours is the time that AWS requires between two modifications of a volume (EBS user guide, "Requirements

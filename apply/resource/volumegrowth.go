@@ -23,7 +23,7 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 	}
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{t.id}})
 	if err != nil || len(out.Volumes) == 0 || len(out.Volumes[0].Attachments) == 0 {
-		return WaitIfBusy(err, NotShown("the volume"))
+		return WaitIfBusy(err, NotVisibleYet("the volume"))
 	}
 	instanceID := aws.ToString(out.Volumes[0].Attachments[0].InstanceId)
 	key := topology.TagMountedSize + t.want.EtcdCluster + "/" + t.want.Member
@@ -42,7 +42,7 @@ func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume])
 // volume").
 func (c *Client) AwaitVolumeGrowth(ctx context.Context, change diff.Change, observed topology.Topology) error {
 	for _, instance := range change.Old {
-		for _, want := range instance.Grown {
+		for _, want := range instance.EnlargedVolumes {
 			id, _ := c.IDs().ID(want.Ref())
 			out, err := c.clients.EC2.DescribeVolumesModifications(ctx, &ec2.DescribeVolumesModificationsInput{Filters: []ec2types.Filter{awsapi.Filter("volume-id", id)}})
 			if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-var vpcNotPropagated = NotShown("the new VPC")
+var vpcNotPropagated = NotVisibleYet("the new VPC")
 
 // vpcs returns the handler for VPCs.
 func (e env) vpcs() kindHandler {

@@ -13,8 +13,8 @@ func BusyWith(what string) condition.Condition {
 	return condition.Of(condition.StillBusy, "what", what)
 }
 
-// NotShown returns the reason to wait until a new resource is visible in AWS's reads, and to other AWS services.
-func NotShown(what string) condition.Condition {
+// NotVisibleYet returns the reason to wait until a new resource is visible in AWS's reads, and to other AWS services.
+func NotVisibleYet(what string) condition.Condition {
 	return condition.Of(condition.NotShownYet, "what", what)
 }
 
@@ -27,7 +27,7 @@ func RequireID(ids topology.Bindings, ref topology.Ref) (string, error) {
 	if id, ok := ids.ID(ref); ok {
 		return id, nil
 	}
-	return "", condition.Wait(NotShown(ref.String()))
+	return "", condition.Wait(NotVisibleYet(ref.String()))
 }
 
 // requireIDs returns a wait error unless the IDs of all references are known.

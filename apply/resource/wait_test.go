@@ -35,10 +35,10 @@ func TestWhatAnErrorOfAWSMeansToAVerb(t *testing.T) {
 		{"a NAT gateway is not there", code("NatGatewayNotFound", ""), "waits", "done"},
 		{"something still uses it", code("DependencyViolation", ""), "waits", "waits"},
 		{"we may not", code("UnauthorizedOperation", ""), "fails", "fails"},
-		{"it waits already", &condition.WaitError{Reason: NotShown("it")}, "waits", "waits"},
+		{"it waits already", &condition.WaitError{Reason: NotVisibleYet("it")}, "waits", "waits"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := kind(WaitIfBusy(c.err, NotShown("it"))); got != c.settling {
+			if got := kind(WaitIfBusy(c.err, NotVisibleYet("it"))); got != c.settling {
 				t.Errorf("making %s, want %s", got, c.settling)
 			}
 			if got := kind(IgnoreNotFound(c.err, usedBy("a route"))); got != c.removed {

@@ -26,7 +26,7 @@ func (e env) zoneAssociations() kindHandler {
 			return zone + "/" + aws.ToString(vpc.VPCId), err
 		},
 		adopt: z.adopt, remove: z.remove,
-		notReady: NotShown("the new network"), inUse: BusyWith("the association"),
+		notReady: NotVisibleYet("the new network"), inUse: BusyWith("the association"),
 	})
 }
 

@@ -28,8 +28,8 @@ const (
 	QuorumLost
 )
 
-// A Situation is the state that a restore's confirmation ID is bound to. A change in it can invalidate the ID.
-type Situation struct {
+// A ConfirmationState is the state that a restore's confirmation ID is bound to. A change in it can invalidate the ID.
+type ConfirmationState struct {
 	Scope confirm.Scope
 	Log   Log
 	// Backup is the name of the backup of etcd main, and Volumes are the sorted IDs of the etcd volumes that exist.
@@ -46,8 +46,8 @@ type Verdict struct {
 	// Requests holds the confirmed request. If there is none, it holds one new request for each state that etcd may be in, with
 	// that for lost quorum first.
 	Requests []confirm.Request
-	// Void says why a given ID is not valid; empty if there is no invalid ID.
-	Void string
+	// InvalidReason says why a given ID is not valid; empty if there is no invalid ID.
+	InvalidReason string
 	// Refusals are to be added to [Log.Refusals].
 	Refusals map[string]condition.Condition
 }
@@ -62,22 +62,22 @@ func (v Verdict) Confirmed() string {
 
 // Review checks whether one of the IDs in the scope confirms the restore. If none does, it returns new IDs. They carry the time
 // printAt, or a later time if that would make them invalid at once.
-func (s Situation) Review(printAt time.Time) Verdict {
+func (s ConfirmationState) Review(printAt time.Time) Verdict {
 	verdict := Verdict{Refusals: map[string]condition.Condition{}}
-	for _, id := range s.Scope.Given {
+	for _, id := range s.Scope.ConfirmationIDs {
 		action, at, isRestore := ParseID(id)
 		if !isRestore {
 			continue
 		}
 		request := s.newRequest(action, at)
 		if request.ID != id {
-			verdict.Void = "the ID is for another cluster, another backup or other etcd volumes"
+			verdict.InvalidReason = "the ID is for another cluster, another backup or other etcd volumes"
 			continue
 		}
 		if at.After(s.Now.Add(maxClockSkew)) {
 			verdict.Refusals[id] = condition.Condition{} // refuse it permanently, or it would become valid once its time is reached
 		}
-		if verdict.Void = s.invalidReason(id, action, at); verdict.Void == "" {
+		if verdict.InvalidReason = s.invalidReason(id, action, at); verdict.InvalidReason == "" {
 			return Verdict{Requests: []confirm.Request{request}}
 		}
 	}
@@ -99,7 +99,7 @@ func (s Situation) Review(printAt time.Time) Verdict {
 }
 
 // newRequest returns the confirmation request for an action, bound to the backup and the volumes.
-func (s Situation) newRequest(action confirm.Action, at time.Time) confirm.Request {
+func (s ConfirmationState) newRequest(action confirm.Action, at time.Time) confirm.Request {
 	var effect string
 	switch {
 	case action == confirm.Restore && s.Quorum == QuorumUnknown:
@@ -115,7 +115,7 @@ func (s Situation) newRequest(action confirm.Action, at time.Time) confirm.Reque
 }
 
 // invalidReason returns why an ID is not valid now, or "" if it is valid.
-func (s Situation) invalidReason(id string, action confirm.Action, at time.Time) string {
+func (s ConfirmationState) invalidReason(id string, action confirm.Action, at time.Time) string {
 	_, refused := s.Log.Refusals[id]
 	switch {
 	case refused, at.After(s.Now.Add(maxClockSkew)):

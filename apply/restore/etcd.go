@@ -35,8 +35,8 @@ type ProbeResult struct {
 	At        time.Time
 	// QuorumSeen is the last time at which this process saw quorum.
 	QuorumSeen time.Time
-	// Given are the confirmation IDs that are set for the cluster.
-	Given []string
+	// ConfirmationIDs are the confirmation IDs that are set for the cluster.
+	ConfirmationIDs []string
 }
 
 // Observe returns the state updated with a probe. The result is unchanged unless something relevant has happened, so that
@@ -49,7 +49,7 @@ func (e Etcd) Observe(s ProbeResult) Etcd {
 		}
 		return e
 	}
-	voidsID := slices.ContainsFunc(s.Given, func(id string) bool {
+	voidsID := slices.ContainsFunc(s.ConfirmationIDs, func(id string) bool {
 		_, at, isRestore := ParseID(id)
 		return isRestore && !e.QuorumSeen.Truncate(time.Second).After(at) && s.At.After(at)
 	})

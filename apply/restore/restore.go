@@ -138,13 +138,13 @@ func (l Log) indexOf(r Restore) int {
 
 // The errors of [Log.Advance].
 var (
-	ErrCanceled = errors.New("the restore was canceled")
-	ErrBegun    = errors.New("the restore has begun")
+	ErrCanceled       = errors.New("the restore was canceled")
+	ErrAlreadyStarted = errors.New("the restore has begun")
 )
 
 // Advance moves the restore with the same confirmation to the phase of r. It never moves a restore to an earlier phase. Within a
-// phase it only records a fence, and only once. It returns [ErrCanceled] if the restore is no longer in the log, and [ErrBegun]
-// if r cancels a restore that has left the queue.
+// phase it only records a fence, and only once. It returns [ErrCanceled] if the restore is no longer in the log, and
+// [ErrAlreadyStarted] if r cancels a restore that has left the queue.
 func (l *Log) Advance(r Restore) error {
 	order := []Phase{Queued, Stopping, Restoring, Finished}
 	switch i := l.indexOf(r); {
@@ -152,7 +152,7 @@ func (l *Log) Advance(r Restore) error {
 		return ErrCanceled
 	case i < 0:
 	case r.Phase == Canceled && l.Restores[i].Phase != Queued:
-		return ErrBegun
+		return ErrAlreadyStarted
 	case r.Phase == Canceled:
 		l.Restores = slices.Delete(l.Restores, i, i+1)
 	case slices.Index(order, r.Phase) > slices.Index(order, l.Restores[i].Phase):

@@ -23,7 +23,7 @@ func TestAQueuedRestoreEitherBeginsOrIsCanceled(t *testing.T) {
 	for _, c := range []struct {
 		first, second Phase
 		want          error
-	}{{Canceled, Stopping, ErrCanceled}, {Stopping, Canceled, ErrBegun}} {
+	}{{Canceled, Stopping, ErrCanceled}, {Stopping, Canceled, ErrAlreadyStarted}} {
 		log := Log{Restores: []Restore{{Phase: Queued}}}
 		if err := log.Advance(Restore{Phase: c.first}); err != nil {
 			t.Fatal(err)

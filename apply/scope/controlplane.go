@@ -42,8 +42,8 @@ type writer struct {
 	resource.BootFiles
 }
 
-func (w writer) KeepBootFiles(ctx context.Context, group topology.Ref, version string) error {
-	return w.Keep(ctx, w.scope.Plan.Change(group).Have, version)
+func (w writer) ArchiveBootFiles(ctx context.Context, group topology.Ref, version string) error {
+	return w.Archive(ctx, w.scope.Plan.Change(group).Have, version)
 }
 
 func (w writer) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {

@@ -62,17 +62,17 @@ func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repai
 // ReleaseUnused undoes every suspension, cordon, taint and deregistration that Quorate has made and that this reconcile did
 // not need. It is called after the last operation, and returns only failures.
 func (s *Scope) ReleaseUnused(ctx context.Context, report step.Report) []controlplane.Repair {
-	if ctx.Err() != nil || s.Plan.IsTeardown() && s.Proceeds() {
+	if ctx.Err() != nil || s.Plan.IsTeardown() && s.AppliesPlan() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), step.Timeout)
 	defer cancel()
 	err := s.Nodes.ResumeLaunches(ctx)
-	if status := s.ControlPlane.Seen(); status != nil && !status.ReadOnly() {
+	if status := s.ControlPlane.InitialStatus(); status != nil && !status.ReadOnly() {
 		blocked := s.isRolloutBlockedByFailure(report)
 		if blocked {
 			s.ControlPlane.Plan = diff.Plan{}
-			err = errors.Join(err, s.ControlPlane.ReleaseAllBut(ctx, *status, topology.Ref{}))
+			err = errors.Join(err, s.ControlPlane.ReturnToServiceExcept(ctx, *status, topology.Ref{}))
 		}
 		isBusy := func(m topology.Instance) bool {
 			if !blocked && s.Nodes.IsOld(m) {
@@ -92,5 +92,5 @@ func (s *Scope) isRolloutBlockedByFailure(report step.Report) bool {
 		c := s.Plan.Change(out.Ref)
 		return out.Effect == diff.Roll || c.Member != nil || len(c.Old) > 0
 	})
-	return report.Has(step.Failed) && first >= 0 && !report.Outcomes[first].Behind.IsZero()
+	return report.Has(step.Failed) && first >= 0 && !report.Outcomes[first].BlockedBy.IsZero()
 }

@@ -26,21 +26,21 @@ func (s *Scope) ObserveHealth(ctx context.Context) {
 // ValidationInput returns the part of the validation input that comes from AWS and from the plan.
 func (s *Scope) ValidationInput() validation.Input {
 	in := validation.Input{
-		Cluster:       health.Cluster{At: s.Now(), Instances: s.Instances},
-		Old:           map[string]bool{},
-		Surplus:       map[string]bool{},
-		Digest:        rolloutDigest(s.Want),
-		Retries:       len(s.EndedHalts) > 0,
-		Proceeds:      s.Proceeds(),
-		Changes:       !s.Plan.Empty(),
-		Creates:       !s.HasControlPlane() || s.IsStopped(),
-		Bake:          s.Checks.Bake,
-		Capacity:      capacityDigest(s.Want),
-		Confirmations: s.Confirmations,
-		WantedAddons:  diff.AddonHashes(s.Want),
-		StoredAddons:  diff.AddonHashes(s.Have),
+		Cluster:        health.Cluster{At: s.Now(), Instances: s.Instances},
+		Old:            map[string]bool{},
+		Surplus:        map[string]bool{},
+		Digest:         rolloutDigest(s.Want),
+		Retries:        len(s.EndedHalts) > 0,
+		AppliesPlan:    s.AppliesPlan(),
+		HasChanges:     !s.Plan.Empty(),
+		CreatesCluster: !s.HasControlPlane() || s.IsStopped(),
+		Bake:           s.Checks.Bake,
+		Capacity:       capacityDigest(s.Want),
+		Confirmations:  s.Confirmations,
+		WantedAddons:   diff.AddonHashes(s.Want),
+		StoredAddons:   diff.AddonHashes(s.Have),
 	}
-	if in.Creates {
+	if in.CreatesCluster {
 		in.StoredAddons = nil // no addon is installed yet
 	}
 	for _, c := range s.Plan.Changes {
@@ -93,7 +93,7 @@ func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group
 	isReplaced := func(m diff.OldInstance) bool { return !m.Surplus && !m.IsInWarmPool() }
 	return validation.Group{
 		Ref: ref, Role: want.Role, Template: pinned.Template, Min: s.MinSize(want), Desired: s.Desired[ref], Limit: settings.RecoveryLimit(),
-		Replaces: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
-		Begun:    marks.From.Set(), Halted: marks.Halt.Set(), Parallel: settings.ParallelGroups,
+		ReplacesInstances: slices.ContainsFunc(change.Old, isReplaced) && !settings.SurgeOnly && want.Role != topology.Bastion,
+		RolloutStarted:    marks.RolledFrom.IsSet(), Halted: marks.Halt.IsSet(), Parallel: settings.ParallelGroups,
 	}
 }

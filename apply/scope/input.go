@@ -120,7 +120,7 @@ func (in Input) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	settings.SurgeOnly = settings.SurgeOnly || proposed.SurgeOnly
 	settings.ForceAfter = 0
 	settings.Unmanaged = false
-	settings.ReadyWithin = cmp.Or(repair.ParseMarks(in.Marks[group]).From.Limit, settings.RecoveryLimit())
+	settings.ReadyWithin = cmp.Or(repair.ParseMarks(in.Marks[group]).RolledFrom.Limit, settings.RecoveryLimit())
 	return settings
 }
 
@@ -136,7 +136,7 @@ func findStaleRead(created creation.Log, t Target) condition.Condition {
 			continue
 		}
 		if !t.Plan.IsTeardown() || creation.CanDuplicate(ref.Kind) {
-			return resource.NotShownUntil(ref, entry)
+			return resource.NotVisibleUntil(ref, entry)
 		}
 	}
 	return condition.Condition{}

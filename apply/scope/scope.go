@@ -122,15 +122,15 @@ func New(cfg Config, in Input, mode Mode) *Scope {
 	s.Health = &monitor.Monitor{Kubernetes: cfg.Nodes, Records: cfg.Records, Checks: s.Checks, ReadOnly: mode == Advise}
 	s.Nodes = node.NewRemover(node.Config{
 		Clients: cfg.Clients, Resources: s.Resources, Kubernetes: cfg.Nodes, Health: s.Health, CheckPause: cfg.CheckPause, Now: cfg.Now,
-		Have: s.Have, Instances: s.Instances, Marks: s.Marks, RestoredAt: s.Restore.Started, Plan: s.Plan, Rolling: s.Rolling, Proceeds: s.Proceeds(), Paused: s.Paused,
+		Have: s.Have, Instances: s.Instances, Marks: s.Marks, RestoredAt: s.Restore.Started, Plan: s.Plan, Rolling: s.Rolling, AppliesPlan: s.AppliesPlan(), Paused: s.Paused,
 	})
 	s.ControlPlane = s.newControlPlane()
 	s.Runner = step.Runner{Changed: s.ControlPlane.MarkChanged, Progress: s.Progress, Now: cfg.Now}
 	return s
 }
 
-// Proceeds reports whether the plan is being applied.
-func (s *Scope) Proceeds() bool { return s.mode == Apply }
+// AppliesPlan reports whether the plan is being applied.
+func (s *Scope) AppliesPlan() bool { return s.mode == Apply }
 
 // Now returns the current time, by default from AWS's clock.
 func (s *Scope) Now() time.Time { return s.Config.Now() }

@@ -35,8 +35,8 @@ type Outcome struct {
 	State  State
 	// Reason says why the step is not done.
 	Reason condition.Condition
-	// Behind is the unfinished earlier step that kept this one from running, if any. See also [order.Step.Early].
-	Behind topology.Ref
+	// BlockedBy is the unfinished earlier step that kept this one from running, if any. See also [order.Step.Early].
+	BlockedBy topology.Ref
 	// Verdict is the quorum gate's answer, or nil if the step did not ask the gate.
 	Verdict *quorum.Verdict
 	// Zone is set if the step takes control-plane instances in that zone out of service.
@@ -77,8 +77,8 @@ type Report struct {
 	Etcd []quorum.Verdict
 	// Status is the state of the control plane before the first step. It is nil if there is none, or it could not be observed.
 	Status *controlplane.Status
-	// Settling lists what exists but does not work yet, such as booting instances and etcd members that have not caught up.
-	Settling []condition.Condition
+	// NotReady lists what exists but does not work yet, such as booting instances and etcd members that have not caught up.
+	NotReady []condition.Condition
 	// Health compares nodes, pods and checks with the cluster before its latest rollout.
 	Health validation.Summary
 	// Pods are the cluster's pods before the first step, or nil if they were not listed.
@@ -91,7 +91,7 @@ func (r Report) State() State {
 	switch {
 	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Err != nil }):
 		return Failed
-	case r.Has(Waiting) || len(r.Settling) > 0 || len(r.Repairs) > 0:
+	case r.Has(Waiting) || len(r.NotReady) > 0 || len(r.Repairs) > 0:
 		return Waiting
 	}
 	return Done
@@ -119,9 +119,9 @@ func (r Report) Acted() bool {
 		slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Acted })
 }
 
-// Why returns the one reason to show for the whole reconcile. In order of priority, that is the first failure, the pause, the
-// first repair, or the first wait.
-func (r Report) Why() condition.Condition {
+// MainCondition returns the one reason to show for the whole reconcile. In order of priority, that is the first failure, the
+// pause, the first repair, or the first wait.
+func (r Report) MainCondition() condition.Condition {
 	failure := r.firstReason(Failed)
 	wait := r.firstReason(Waiting)
 	switch {
@@ -135,8 +135,8 @@ func (r Report) Why() condition.Condition {
 		return wait.Suffix("; " + r.Repairs[0].Reason.String()) // the commit may contain the fix that the repair needs
 	case len(r.Repairs) > 0:
 		return r.Repairs[0].Reason
-	case wait.Code == "" && len(r.Settling) > 0:
-		return r.Settling[0]
+	case wait.Code == "" && len(r.NotReady) > 0:
+		return r.NotReady[0]
 	}
 	return wait
 }
@@ -149,8 +149,8 @@ func (r Report) EtcdUsage() []controlplane.EtcdUsage {
 	return r.Status.EtcdUsage()
 }
 
-// Reason returns [Report.Why] as text.
-func (r Report) Reason() string { return r.Why().String() }
+// Reason returns [Report.MainCondition] as text.
+func (r Report) Reason() string { return r.MainCondition().String() }
 
 // IsHaltedForAuthor reports whether a rollout has halted and only an author can resume it: Quorate has done all that it can for the
 // halted groups.
@@ -158,29 +158,29 @@ func (r Report) IsHaltedForAuthor() bool {
 	if !r.Halted || r.Superseded {
 		return false
 	}
-	isUnfinished := func(m controlplane.Repair) bool { return !m.Reason.Who.Person() || m.Err != nil }
+	isUnfinished := func(m controlplane.Repair) bool { return !m.Reason.Who.IsPerson() || m.Err != nil }
 	return r.State() == Waiting && !slices.ContainsFunc(r.Repairs, isUnfinished)
 }
 
-// Waits returns every condition that the reconcile waits for. It omits steps that only wait for an earlier step.
-func (r Report) Waits() []condition.Condition {
+// WaitReasons returns every condition that the reconcile waits for. It omits steps that only wait for an earlier step.
+func (r Report) WaitReasons() []condition.Condition {
 	var all []condition.Condition
 	for _, m := range r.Repairs {
 		all = append(all, m.Reason)
 	}
 	for _, o := range r.Outcomes {
-		if o.State == Waiting && o.Behind.IsZero() {
+		if o.State == Waiting && o.BlockedBy.IsZero() {
 			all = append(all, o.Reason.WithSubject(o.Ref))
 		}
 	}
-	return append(all, r.Settling...)
+	return append(all, r.NotReady...)
 }
 
 // firstReason returns the reason of the first step in the given state. It skips steps that only wait for an earlier step.
 func (r Report) firstReason(s State) condition.Condition {
 	for _, o := range r.Outcomes {
 		switch {
-		case o.State != s || !o.Behind.IsZero():
+		case o.State != s || !o.BlockedBy.IsZero():
 		case o.Zone != "":
 			return o.Reason.WithSubject(o.Ref) // no prefix: the reason already names the zone
 		case o.Ref.Kind == topology.KindEtcdData && s == Waiting:

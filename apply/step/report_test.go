@@ -21,14 +21,14 @@ func TestAReportSaysWhatItWaitsFor(t *testing.T) {
 	boots := condition.Of(condition.NodeNotJoined, "instance", "i-1")
 	report := Report{
 		Repairs:  []controlplane.Repair{{Advice: repair.Advice{Reason: condition.Of(condition.VolumeKept, "state", "running")}}},
-		Settling: []condition.Condition{boots},
+		NotReady: []condition.Condition{boots},
 		Outcomes: []Outcome{
-			{State: Done}, {State: Failed, Reason: worded("denied")}, {State: Waiting, Reason: worded("it is first"), Behind: vpc},
+			{State: Done}, {State: Failed, Reason: worded("denied")}, {State: Waiting, Reason: worded("it is first"), BlockedBy: vpc},
 			{Ref: vpc, State: Waiting, Reason: condition.Of(condition.NotShownYet, "what", "it")},
 		},
 	}
 	var got []string
-	for _, wait := range report.Waits() {
+	for _, wait := range report.WaitReasons() {
 		got = append(got, string(wait.Code)+" "+wait.About)
 	}
 	if d := cmp.Diff([]string{"VolumeKept ", "NotShownYet vpc/a", "NodeNotJoined "}, got); d != "" {

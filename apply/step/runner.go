@@ -106,11 +106,11 @@ func (r Runner) runStep(ctx context.Context, s order.Step, await func([]topology
 	out.setState(err)
 	if err == nil && !blocker.IsZero() {
 		out.State = Waiting
-		out.Behind = blocker
+		out.BlockedBy = blocker
 		out.Reason = condition.Of(condition.BehindStep, "step", blocker)
 	}
 	out.Acted = out.Acted || earlyCalls > 0
-	if out.Behind.IsZero() || out.Acted {
+	if out.BlockedBy.IsZero() || out.Acted {
 		r.Progress(out)
 	}
 	return out

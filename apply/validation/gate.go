@@ -40,8 +40,8 @@ func (t *Tracker) awaitOtherGroups(g Group) condition.Condition {
 	for _, other := range t.in.Groups {
 		switch wait := t.awaitGroupSize(other, 0); {
 		case other.Ref == g.Ref:
-		case other.Replaces:
-			if other.Begun {
+		case other.ReplacesInstances:
+			if other.RolloutStarted {
 				rolling++
 			}
 		case wait.Code == "":
@@ -179,7 +179,7 @@ func (t *Tracker) awaitCanary(g Group, id string, drains bool) condition.Conditi
 	c := t.Record.Canaries[g.Role]
 	if c == nil {
 		// The control plane is replaced one node at a time anyway, in an order that can change.
-		first := slices.IndexFunc(t.in.Groups, func(other Group) bool { return other.Replaces && other.Role == g.Role })
+		first := slices.IndexFunc(t.in.Groups, func(other Group) bool { return other.ReplacesInstances && other.Role == g.Role })
 		if first < 0 || t.in.Groups[first].Ref == g.Ref || g.Role == topology.ControlPlane {
 			return condition.Condition{}
 		}
@@ -228,8 +228,8 @@ func (t *Tracker) OverdueCause(group topology.Ref) Cause { return t.overdue[grou
 // HaltCause returns the validation failure that halted a group's rollout. It is zero if the rollout halted for another reason.
 func (t *Tracker) HaltCause(group topology.Ref) Cause { return t.Record.Causes[group] }
 
-// Waits returns what keeps a rollout whose plan has been applied from being complete.
-func (t *Tracker) Waits() []condition.Condition {
+// WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
+func (t *Tracker) WaitReasons() []condition.Condition {
 	if !t.Record.Active {
 		return nil
 	}

@@ -27,11 +27,11 @@ type Input struct {
 	Digest string
 	// Retries is set if a halt has just ended.
 	Retries bool
-	// Proceeds is set if the plan is being applied, and Changes if the plan is not empty. Without Proceeds, no rollout begins
+	// AppliesPlan is set if the plan is being applied, and HasChanges if the plan is not empty. Without AppliesPlan, no rollout begins
 	// or ends, and Checks, Bake and WantedAddons are not read.
-	Proceeds, Changes bool
-	// Creates is set while the cluster has no control plane.
-	Creates bool
+	AppliesPlan, HasChanges bool
+	// CreatesCluster is set while the cluster has no control plane.
+	CreatesCluster bool
 	// WantedAddons and StoredAddons map addon names to manifest hashes, in the desired state and in the state store.
 	WantedAddons, StoredAddons map[string]string
 	// InstalledAddons has the manifest hashes that Kubernetes reports, and AddonsErr says why they are unknown. Both are
@@ -55,10 +55,10 @@ type Group struct {
 	Limit time.Duration
 	// Parallel is quorate.dev/parallel-groups: how many worker groups may roll at once. Zero means one.
 	Parallel int
-	// Replaces is set if the plan drains and replaces instances of the group.
-	Replaces bool
-	// Begun is set from the start of the group's rollout until it is validated. Halted is set if that rollout has halted.
-	Begun, Halted bool
+	// ReplacesInstances is set if the plan drains and replaces instances of the group.
+	ReplacesInstances bool
+	// RolloutStarted is set from the start of the group's rollout until it is validated. Halted is set if that rollout has halted.
+	RolloutStarted, Halted bool
 }
 
 // Checks are the health checks that quorate.yaml sets for a cluster's environment. The zero value checks nothing.

@@ -12,7 +12,7 @@ import (
 // drained.
 func (t *Tracker) findPlacementProblems() {
 	for _, m := range t.in.Members() {
-		isNew := t.isUnvalidated(m.ID) && !t.in.Old[m.ID] && t.findGroup(m.Group).Replaces
+		isNew := t.isUnvalidated(m.ID) && !t.in.Old[m.ID] && t.findGroup(m.Group).ReplacesInstances
 		if m.Role != topology.Worker || !isNew || !t.in.Nodes[m.ID].Ready {
 			continue
 		}

@@ -44,8 +44,8 @@ type Drain struct {
 
 // A RemovalHalt records when and why a removal halted. It is zero unless the removal has halted.
 type RemovalHalt struct {
-	At  time.Time `json:"at,omitzero"`
-	Why string    `json:"why,omitempty"`
+	At     time.Time `json:"at,omitzero"`
+	Reason string    `json:"why,omitempty"`
 	// Workload is the workload of the stranded pod. It is empty if the removal halted because a remaining group has too few
 	// nodes.
 	Workload string `json:"workload,omitempty"`
@@ -69,7 +69,7 @@ func (t *Tracker) acceptsPendingPods() bool {
 // clears the halt.
 func (t *Tracker) updateRemoval() {
 	r := &t.Record.Removal
-	if t.in.Proceeds && r.Capacity != t.in.Capacity {
+	if t.in.AppliesPlan && r.Capacity != t.in.Capacity {
 		*r = Removal{Capacity: t.in.Capacity, Drains: r.Drains, Ready: r.Ready}
 	}
 	if t.findShortGroup().Code == "" {
@@ -118,7 +118,7 @@ func (t *Tracker) updateDrain(id string, d *Drain) {
 		d.Successes = 0
 		d.FailingSince = cmp.Or(d.FailingSince, t.in.At)
 		if t.in.At.Sub(d.FailingSince) > d.Limit {
-			r.Halt = RemovalHalt{At: t.in.At, Why: describeStranded(pod), Workload: pod.Workload}
+			r.Halt = RemovalHalt{At: t.in.At, Reason: describeStranded(pod), Workload: pod.Workload}
 			r.HaltedWith = max(r.HaltedWith, len(t.remainingNodes()))
 		}
 	case !exists && d.Successes+1 >= requiredSuccesses:
@@ -209,7 +209,7 @@ func (t *Tracker) isFailing(workload string) bool {
 func (t *Tracker) isHaltCauseGone() bool {
 	r := t.Record.Removal
 	switch {
-	case !t.in.Proceeds:
+	case !t.in.AppliesPlan:
 		return false // without the plan, the surplus nodes are unknown
 	case t.acceptsPendingPods():
 		return false // the confirmation refers to this halt, and must stay valid until the removal ends
@@ -250,7 +250,7 @@ func (t *Tracker) RemovalHalt() condition.Condition {
 	if !halted || request.Confirmed {
 		return condition.Condition{}
 	}
-	return condition.Of(condition.RemovalHalted, "why", r.Halt.Why, "confirm", request.ID).WithSince(r.Halt.At)
+	return condition.Of(condition.RemovalHalted, "why", r.Halt.Reason, "confirm", request.ID).WithSince(r.Halt.At)
 }
 
 // AwaitCapacity returns the zero condition if the remaining groups can take over from surplus nodes. It changes the
@@ -270,7 +270,7 @@ func (t *Tracker) AwaitCapacity() condition.Condition {
 	if !t.in.At.After(short.Until) {
 		return short
 	}
-	r.Halt = RemovalHalt{At: t.in.At, Why: short.String()}
+	r.Halt = RemovalHalt{At: t.in.At, Reason: short.String()}
 	return t.RemovalHalt()
 }
 

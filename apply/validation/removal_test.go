@@ -13,7 +13,7 @@ import (
 func newScaleDown(t *testing.T) *rollout {
 	r := newRollout(t)
 	r.in.Groups = r.in.Groups[1:]
-	r.in.Groups[0].Replaces = false
+	r.in.Groups[0].ReplacesInstances = false
 	r.in.Old = map[string]bool{"i-a1": true, "i-a2": true}
 	r.in.Surplus = map[string]bool{"i-a1": true, "i-a2": true}
 	r.deploy("web-1", "i-a1", false)

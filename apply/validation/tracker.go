@@ -32,7 +32,7 @@ type Tracker struct {
 // NeedsAddons reports whether [Input.InstalledAddons] must be read for this input.
 func (r Record) NeedsAddons(in Input) bool {
 	tracksAddons := r.Active && len(r.Addons) > 0
-	changesAddons := in.Proceeds && !maps.Equal(in.WantedAddons, in.StoredAddons)
+	changesAddons := in.AppliesPlan && !maps.Equal(in.WantedAddons, in.StoredAddons)
 	return tracksAddons || changesAddons
 }
 
@@ -78,15 +78,15 @@ func Observe(r Record, in Input) *Tracker {
 func (t *Tracker) syncRollout() {
 	r := &t.Record
 	in := t.in
-	appliesChanges := in.Proceeds && in.Changes
-	starts := appliesChanges && (!r.Active || in.Creates)
+	appliesChanges := in.AppliesPlan && in.HasChanges
+	starts := appliesChanges && (!r.Active || in.CreatesCluster)
 	firstSeen := !r.Active && !r.Baseline.Observed
 	if starts || firstSeen {
 		*r = Record{Active: starts, Digest: in.Digest, Baseline: newBaseline(in.Instances, in.Groups)}
-		r.Baseline.Observed = in.Creates // a new cluster has an empty baseline, so every failure counts
+		r.Baseline.Observed = in.CreatesCluster // a new cluster has an empty baseline, so every failure counts
 	}
 	r.initMaps()
-	if !r.Active || !in.Proceeds {
+	if !r.Active || !in.AppliesPlan {
 		return
 	}
 	halted := slices.ContainsFunc(in.Groups, func(g Group) bool { return g.Halted })
@@ -104,7 +104,7 @@ func (t *Tracker) syncRollout() {
 		r.Bake = 0
 	}
 	for _, g := range in.Groups {
-		if _, noted := r.Groups[g.Ref]; g.Replaces && !noted {
+		if _, noted := r.Groups[g.Ref]; g.ReplacesInstances && !noted {
 			r.Groups[g.Ref] = len(topology.ActiveInstances(g.Ref, in.Instances))
 		}
 	}
@@ -245,7 +245,7 @@ func (t *Tracker) findAddonProblems() {
 
 // findCheckProblems records a problem for each user check that is unknown or has started to fail.
 func (t *Tracker) findCheckProblems() {
-	if !t.in.Proceeds { // the checks were not evaluated, so each keeps its last result
+	if !t.in.AppliesPlan { // the checks were not evaluated, so each keeps its last result
 		for id, w := range t.Record.Watches {
 			if strings.HasPrefix(id, checkPrefix) {
 				t.addProblem(id, w.Problem)
@@ -350,7 +350,7 @@ func (t *Tracker) RecordDrain(id string) {
 			r.Watches[evictedPrefix+controller] = &Watch{Since: t.in.At}
 		}
 	}
-	if g := t.groupOf(m); r.Canaries[g.Role] == nil && g.Replaces {
+	if g := t.groupOf(m); r.Canaries[g.Role] == nil && g.ReplacesInstances {
 		r.Canaries[g.Role] = &Canary{Group: g.Ref, Instance: id}
 	}
 }
@@ -369,7 +369,7 @@ func (t *Tracker) findGroup(ref topology.Ref) Group {
 
 // updateCanaries advances the bake time of each canary whose replacement is healthy, and resets it for the others.
 func (t *Tracker) updateCanaries() {
-	if !t.in.Proceeds && t.Record.Bake > 0 {
+	if !t.in.AppliesPlan && t.Record.Bake > 0 {
 		return // the checks are not evaluated
 	}
 	for role, c := range t.Record.Canaries {
@@ -398,7 +398,7 @@ func (t *Tracker) timeLimit(id string) (since, until time.Time) {
 	m := t.instances[id]
 	limit := t.groupOf(m).Limit
 	if !isInstance(id) && len(t.in.Groups) > 0 {
-		groups := slices.DeleteFunc(slices.Clone(t.in.Groups), func(g Group) bool { return !g.Begun })
+		groups := slices.DeleteFunc(slices.Clone(t.in.Groups), func(g Group) bool { return !g.RolloutStarted })
 		if len(groups) == 0 {
 			groups = t.in.Groups
 		}
@@ -422,11 +422,11 @@ func (t *Tracker) isOverdue(id string) bool {
 // recorded cause.
 func (t *Tracker) findCauses() {
 	for _, g := range t.in.Groups {
-		if !g.Begun {
+		if !g.RolloutStarted {
 			continue
 		}
 		cause := t.findInstanceCause(g)
-		if !cause.Exists() && t.hasChangedNodes(g) && t.in.Proceeds {
+		if !cause.Exists() && t.hasChangedNodes(g) && t.in.AppliesPlan {
 			cause = t.findClusterCause()
 		}
 		t.overdue[g.Ref] = cause

@@ -29,10 +29,10 @@ type rollout struct {
 func newRollout(t *testing.T) *rollout {
 	r := &rollout{T: t, stored: []byte("{}"), in: Input{
 		Cluster: health.Cluster{At: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Nodes: map[string]kube.Node{}},
-		Old:     map[string]bool{}, Digest: "first", Proceeds: true, Changes: true,
+		Old:     map[string]bool{}, Digest: "first", AppliesPlan: true, HasChanges: true,
 	}}
 	for _, ref := range []topology.Ref{groupA, groupB} {
-		r.in.Groups = append(r.in.Groups, Group{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, Replaces: true})
+		r.in.Groups = append(r.in.Groups, Group{Ref: ref, Role: topology.Worker, Template: "old", Min: 2, Desired: 2, Limit: 10 * time.Minute, ReplacesInstances: true})
 		for _, id := range []string{"i-" + ref.Name + "1", "i-" + ref.Name + "2"} {
 			r.launch(ref, id, "old")
 			r.in.Old[id] = true
@@ -49,7 +49,7 @@ func (r *rollout) launch(group topology.Ref, id, template string) {
 
 // pin begins the roll of group a, and launches its first new instance.
 func (r *rollout) pin() {
-	r.in.Groups[0].Template, r.in.Groups[0].Begun = "new", true
+	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
 	r.launch(groupA, "i-new", "new")
 }
 
@@ -283,7 +283,7 @@ func TestTheBaselineOutlivesTheRolloutForSoak(t *testing.T) {
 	r.reconcile(1)
 	r.Finish()
 	r.save()
-	r.in.Changes = false
+	r.in.HasChanges = false
 	if r.reconcile(1); r.Summarize().Problem.Code != "" || len(r.Summarize().Warnings) != 1 {
 		t.Errorf("before: %+v", r.Summarize())
 	}
@@ -346,7 +346,7 @@ func TestAGroupThatHasTouchedNoNodeIsNotBlamed(t *testing.T) {
 	r := newRollout(t)
 	r.deploy("dns-1", "i-a1", true)
 	r.reconcile(1)
-	r.in.Groups[0].Template, r.in.Groups[0].Begun = "new", true
+	r.in.Groups[0].Template, r.in.Groups[0].RolloutStarted = "new", true
 	r.set("ImagePullBackOff", "dns")
 	r.reconcile(12)
 	r.wantCause("")
@@ -362,7 +362,7 @@ func TestAGroupWhoseLastNodeIsBootingUsesOneOfTheParallelGroups(t *testing.T) {
 		r.replace("i-a1")
 		r.reconcile(4)
 		r.replace("i-a2")
-		r.in.Groups[0].Replaces = false
+		r.in.Groups[0].ReplacesInstances = false
 		r.launch(groupA, "i-last", "new")
 		delete(r.in.Nodes, "i-last")
 		r.reconcile(1)

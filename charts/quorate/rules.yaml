@@ -1,5 +1,5 @@
-# Alerts for Prometheus; with the operator, prometheusRule.enabled makes a PrometheusRule of them. What each means and
-# what to do is in docs/how-to/on-call.md, under its name.
+# Prometheus alerts. With the Prometheus operator, set prometheusRule.enabled to install them as a PrometheusRule.
+# docs/how-to/on-call.md has a runbook for each alert.
 groups:
   - name: quorate
     rules:
@@ -81,7 +81,7 @@ groups:
           summary: "The etcd backups of {{ $labels.cluster }} cannot be verified"
           runbook_url: https://github.com/quorate/quorate/blob/main/docs/how-to/on-call.md#quoratebackupunverified
       - alert: QuorateCertificateEnds
-        # An API server gets another when its instance is replaced; to rotate an authority takes days.
+        # Replacing an instance renews its API server's certificate, but rotating a CA takes days.
         expr: >-
           quorate_certificate_end_timestamp_seconds{certificate="api-server"} - time() < 30 * 86400
           or quorate_certificate_end_timestamp_seconds{certificate="authority"} - time() < 180 * 86400

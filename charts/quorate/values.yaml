@@ -1,22 +1,22 @@
-# values.schema.json checks what is set here; see docs/how-to/deploy.md.
+# values.schema.json validates these values. See docs/how-to/deploy.md.
 
-image: # none is published yet
+image: # no image is published yet
   repository: ghcr.io/quorate/quorate
-  tag: "" # appVersion of the chart
-  digest: "" # sha256:…, which counts more than the tag
+  tag: "" # default: the chart's appVersion
+  digest: "" # sha256:…, which overrides the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The repository that holds the clusters: this one, or several below. url is required.
+# The Git repository with the cluster manifests. url is required, unless you use repositories below.
 repository:
   url: ""
   branch: main
-  tag: "" # rather than the branch
-  commit: "" # all 40 digits, rather than either
+  tag: "" # follow this tag instead of the branch
+  commit: "" # a full 40-digit hash, instead of a branch or tag
   path: ""
-  shard: "" # the name of this release among several with different paths: see docs/how-to/shard-a-repository.md
+  shard: "" # this release's name, if several releases watch different paths; see docs/how-to/shard-a-repository.md
 
-# The Git host, where it cannot be told by the URL, such as github or git: see docs/how-to/connect-a-git-host.md.
+# The kind of Git host, such as github or git, if it cannot be detected from the URL. See docs/how-to/connect-a-git-host.md.
 host:
   kind: ""
   url: ""
@@ -24,69 +24,69 @@ host:
     id: 0
     installation: 0
 
-# A Secret that is there already. The chart makes none: what is in values is in Helm's own Secret, and often
-# in Git. Name the keys that it has; empty ones are not used.
+# An existing Secret with the credentials. The chart does not create one, because values end up in Helm's release
+# Secret, and often in Git. Under keys, name the Secret's key for each credential, and leave unused ones empty.
 credentials:
   secret: ""
   keys:
     gitToken: "" # to fetch and push over https
-    hostToken: "" # to speak to the Git host
+    hostToken: "" # for the Git host's API
     appKey: "" # private key of the GitHub App
     sshKey: "" # to fetch and push over ssh
-    sshPassphrase: "" # of that key, if it has one
+    sshPassphrase: "" # passphrase of the ssh key, if it has one
     knownHosts: "" # host keys for ssh
-    webhookSecret: "" # what webhooks are signed with
+    webhookSecret: "" # to verify webhook signatures
 
-# Several repositories, rather than the one above; each says everything itself, with credentials from a Secret
-# of its own, and the same keys.
+# Several repositories, instead of repository, host and credentials above. Each entry has its own settings and its own
+# Secret, with the same keys as in credentials.
 repositories: []
 #  - name: platform # its webhooks arrive at /platform
 #    url: https://github.com/acme/clusters.git
 #    branch: main # or tag, or commit
 #    path: clusters
 #    trustedCommit: 3f786850e387550fdab836ed7e6dc881de23001b
-#    clusters: {canary.example.com: {branch: next}} # what these follow instead
+#    clusters: {canary.example.com: {branch: next}} # per-cluster overrides of the branch, tag or commit
 #    host: {kind: github, app: {id: 42, installation: 4711}}
 #    credentials: {secret: quorate-platform, keys: {appKey: app.pem, webhookSecret: webhook}}
 
-# Only plan, and change nothing: one pod, with a role that can only read. See docs/how-to/deploy.md.
+# Only plan, and change nothing. This runs one pod, and needs only a read-only role. See docs/how-to/deploy.md.
 planOnly: false
 
-# One of them leads, and the others stand by: docs/how-to/deploy.md.
+# One replica is the leader, and the others are on standby. See docs/how-to/deploy.md.
 replicas: 2
 
 aws:
-  # Role to assume on top of what the service account has; empty for none.
+  # An IAM role to assume with the service account's credentials; empty for none.
   roleARN: ""
 
 serviceAccount:
   create: true
-  name: "" # default: that of the release
+  name: "" # default: derived from the release name
   # eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/quorate
   annotations: {}
 
-# A volume for each: a cache with the mirror and the pages of runs. They stay when the release is deleted.
+# Each replica has a volume that caches the Git mirror and the web UI's run pages. Deleting the release keeps the volumes.
 persistence:
   storageClass: ""
-  # ReadWriteOncePod where the driver of the volume knows it: then Kubernetes, too, sees to it that one pod has it.
+  # Use ReadWriteOncePod if the volume driver supports it. Kubernetes then also ensures that only one pod uses the volume.
   accessMode: ReadWriteOnce
   size: 5Gi
 
-# Health, metrics and the pages. Without sign-in the pages answer to the pod itself only: kubectl port-forward.
+# Health probes, metrics and the web UI. Without signIn, the UI is only served to localhost: use kubectl port-forward.
 web:
   port: 8081
-  # Its URL for users; statuses link there.
+  # The URL at which users reach the UI. Commit statuses link to it.
   publicURL: ""
-  # By OpenID Connect: docs/how-to/use-the-web-ui.md.
+  # Sign-in with OpenID Connect. See docs/how-to/use-the-web-ui.md.
   signIn:
     issuer: ""
     clientID: ""
-    secret: "" # a Secret that is there already, whose key client-secret holds that of the client
+    secret: "" # an existing Secret with the OIDC client secret under the key client-secret
     groupsClaim: groups
-    viewers: [] # groups that may see the pages; "*" is all who can sign in
+    viewers: [] # groups that may view the UI; "*" allows every signed-in user
     operators: [] # groups that may also press Check now
 
-# Where the Git host tells of pushes; needs credentials.keys.webhookSecret. May be reached by strangers.
+# The endpoint for the Git host's webhooks. It needs credentials.keys.webhookSecret, and may be exposed publicly.
 webhook:
   enabled: false
   port: 8080
@@ -97,23 +97,24 @@ webhook:
     tlsSecret: ""
     annotations: {}
 
-# A Secret that says in a file who is told when a cluster is unhealthy or blocked: docs/how-to/send-notifications.md.
+# An existing Secret whose file lists whom to notify when a cluster is unhealthy or blocked.
+# See docs/how-to/send-notifications.md.
 notifications:
   secret: ""
   key: notify
 
-# For the Prometheus operator. Let its Prometheus in with networkPolicy.webFrom.
+# A ServiceMonitor for the Prometheus operator. Allow traffic from Prometheus with networkPolicy.webFrom.
 serviceMonitor:
   enabled: false
   interval: ""
   labels: {}
 
-# Alerts for it: rules.yaml of the chart, explained in docs/how-to/on-call.md.
+# A PrometheusRule with the alerts in the chart's rules.yaml. docs/how-to/on-call.md explains them.
 prometheusRule:
   enabled: false
   labels: {}
 
-# A ConfigMap with the dashboard, which Grafana's sidecar finds by its label. To import it by hand: dashboard.json.
+# A ConfigMap with the dashboard, which Grafana's sidecar finds by its label. You can also import dashboard.json by hand.
 grafanaDashboard:
   enabled: false
   labels: {grafana_dashboard: "1"}
@@ -135,7 +136,7 @@ log:
 
 # More flags of `quorate run`, such as --poll=1m.
 arguments: []
-# More environment, such as HTTPS_PROXY; see the Container of Kubernetes.
+# More environment variables, such as HTTPS_PROXY, in the format of a container's env.
 env: []
 
 # More Volumes, VolumeMounts and init Containers, such as for a private CA or another kops: see docs/how-to/deploy.md.
@@ -147,9 +148,9 @@ extraInitContainers: []
 kops:
   # Add download to get other versions on demand. They are kept on the volume: at most 8, of about 250 MiB each.
   sources: [bundled]
-  # A URL to download from, in place of kops's GitHub releases.
+  # A URL to download from, instead of kops's GitHub releases.
   mirror: ""
-  # The digests of the only binaries that may run, the bundled one included. If empty, every binary from the sources may.
+  # The digests of the only binaries that may run, the bundled one included. If empty, any binary from the sources may run.
   sha256: []
 
 # The limit is 1 GiB for the service, and 512 MiB for each of the 4 kops processes that may run at once.
@@ -157,7 +158,7 @@ resources:
   requests: {cpu: 100m, memory: 512Mi}
   limits: {memory: 3Gi}
 
-# Steps in progress are finished when the pod is told to end; one takes two minutes at most.
+# On termination, the service finishes the steps in progress. A step takes at most two minutes.
 terminationGracePeriodSeconds: 180
 
 podAnnotations: {}

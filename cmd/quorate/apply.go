@@ -244,7 +244,7 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 		}
 		why := result.Status.SyncReason()
 		a.progress.recordWait(why)
-		if report.Acted() || !why.Same(lastReason) {
+		if report.Acted() || !why.HasSameCodeAndSubject(lastReason) {
 			lastProgress = time.Now()
 			lastReason = why
 		}

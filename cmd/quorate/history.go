@@ -226,8 +226,8 @@ func summarizeSteps(r audit.Record) string {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[state], state))
 		}
 	}
-	if r.Behind > 0 {
-		parts = append(parts, fmt.Sprintf("%d not started", r.Behind))
+	if r.StepsBehind > 0 {
+		parts = append(parts, fmt.Sprintf("%d not started", r.StepsBehind))
 	}
 	if r.Reason != "" {
 		parts = append(parts, appendCode(r.Reason, r.Code))
@@ -246,9 +246,9 @@ func (o *historyOptions) verifyAuditLog(w io.Writer) error {
 		return err
 	}
 	for _, l := range losses {
-		trail.Losses = append(trail.Losses, audit.Loss(l))
+		trail.Losses = append(trail.Losses, audit.LostFile(l))
 	}
-	trail.Has = archive.HasCommit
+	trail.HasCommit = archive.HasCommit
 	findings := trail.Verify()
 	if err := printVerification(w, o.output, findings, trail.Heads()); err != nil {
 		return err

@@ -110,7 +110,7 @@ func (r iamPolicyOptions) buildScope(c *cobra.Command) (permissions.Scope, error
 	}
 	clusters, _, err := r.loadClusters(c.Context(), c.ErrOrStderr())
 	for _, c := range clusters {
-		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, Elsewhere: c.CustomStores(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
+		cluster := permissions.Cluster{Name: c.Name, Region: c.Region, Folder: c.ConfigBase, CustomStores: c.CustomStores(), DiscoveryStore: c.DiscoveryStore(), Images: c.Images(), Topology: c.Topology}
 		cluster.Lifecycles = c.Policy.Lifecycles
 		cluster.VerifyBackups = c.Policy.VerifyBackups > 0 || c.Policy.Restore.Text != ""
 		for _, v := range topology.EtcdVolumes(c.Topology) {

@@ -130,8 +130,8 @@ func (i importOptions) writeAndValidate(c *cobra.Command, cluster kopsstore.Clus
 	for _, f := range files {
 		fmt.Fprintln(w, "wrote", f.Name)
 	}
-	if len(cluster.Untaken) > 0 {
-		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Untaken, ", "))
+	if len(cluster.Omitted) > 0 {
+		fmt.Fprintf(w, "not taken, and not opened: %s\n", strings.Join(cluster.Omitted, ", "))
 	}
 	binary, findKopsErr := access.FindKops(c.Context(), cluster.KopsVersion)
 	if findKopsErr != nil {

@@ -30,7 +30,7 @@ func readManifests(ctx context.Context, store string, judge desired.ValidateFunc
 	if err != nil {
 		return localManifests{}, fmt.Errorf("read manifests: %w", err)
 	}
-	reader := manifests.Reader{Judge: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}
+	reader := manifests.Reader{Validate: judge, Expand: access.ExpandTemplates(ctx), Schema: access.KopsSchema(ctx), Parallel: runtime.GOMAXPROCS(0)}
 	m := localManifests{units: reader.Read(listing, store), rules: rules}
 	m.clusters, m.problems = manifests.ValidClusters(m.units)
 	for _, r := range listing.Refused {

@@ -96,7 +96,7 @@ func (p *planOptions) planCluster(ctx context.Context, c *cobra.Command, cluster
 	}
 	rendered := planned.Render(warnings...)
 	p.plans = append(p.plans, rendered)
-	rendered.Bill = p.showCost
+	rendered.ShowBill = p.showCost
 	if err := printPlan(c, p.output, rendered); err != nil {
 		return err
 	}

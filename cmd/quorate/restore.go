@@ -106,7 +106,7 @@ func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Plann
 // planConfirmedRestore shows the plan, and asks unless the restore is confirmed already. id is empty if the operator declines.
 func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconcile.Planner) (planned reconcile.Planned, id string, err error) {
 	request := a.cluster
-	request.Policy.Restore.Again = true
+	request.Policy.Restore.Repeat = true
 	if planned, err = planner.Plan(ctx, request); err != nil {
 		return planned, "", explainAWSError(err)
 	}
@@ -176,7 +176,7 @@ func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Plan
 	switch err := planner.CancelRestore(ctx, a.cluster, id); {
 	case err == nil:
 		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore is canceled, and nothing was changed.")
-	case errors.Is(err, restore.ErrBegun):
+	case errors.Is(err, restore.ErrAlreadyStarted):
 		fmt.Fprintln(a.cmd.ErrOrStderr(), "The restore has begun, and cannot be canceled. Run this command again, or the service continues at its next drift check.")
 	default:
 		fmt.Fprintf(a.cmd.ErrOrStderr(), "The restore may still begin within 15 minutes, unless you run quorate pause: %v\n", err)

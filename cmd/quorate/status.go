@@ -83,12 +83,12 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 
 // isUnhealthy reports whether a cluster's health needs attention, or cannot be observed for lack of credentials.
 func isUnhealthy(s status.Status) bool {
-	return s.Health.NeedsAttention() || s.Health.Why().Code == condition.HealthNoAccess
+	return s.Health.NeedsAttention() || s.Health.WorstFinding().Code == condition.HealthNoAccess
 }
 
 // isReady reports whether a cluster is synced, and either healthy or stopped on purpose. --wait waits for this.
 func isReady(s status.Status) bool {
-	return s.Sync == status.Synced && (s.Health.IsSteady() || s.Health.Why().Code == condition.ClusterStopped)
+	return s.Sync == status.Synced && (s.Health.IsSteady() || s.Health.WorstFinding().Code == condition.ClusterStopped)
 }
 
 func areReady(all []status.Status) bool {
@@ -127,7 +127,7 @@ func awaitReady(ctx context.Context, w io.Writer, observe func(context.Context, 
 	printed := map[string]string{}
 	for deadline := time.Now().Add(timeout); ctx.Err() == nil; {
 		for _, s := range all {
-			key := fmt.Sprint(s.Health.State, s.Sync, s.Why().Code)
+			key := fmt.Sprint(s.Health.State, s.Sync, s.MainCondition().Code)
 			if !isReady(s) && key != printed[s.Name] {
 				printed[s.Name] = key
 				fmt.Fprintln(w, statustext.Line(s))

@@ -36,7 +36,7 @@ func BenchmarkTakeover(b *testing.B) {
 			b.Setenv(name, ts.Getenv(name))
 		}
 		bucket, key, _ := strings.Cut(args[1], "/")
-		objects, err := access.New(access.Config{}).WritableBuckets(desired.Cluster{Region: "us-east-1"}).Unguarded(b.Context(), "s3://"+bucket+"/.quorate")
+		objects, err := access.New(access.Config{}).WritableBuckets(desired.Cluster{Region: "us-east-1"}).OpenUnrestricted(b.Context(), "s3://"+bucket+"/.quorate")
 		ts.Check(err)
 		key = strings.TrimPrefix(key, ".quorate/")
 		_, etag, err := objects.Get(b.Context(), key)

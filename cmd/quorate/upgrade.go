@@ -73,7 +73,7 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 		return err
 	}
 	report := upgradeReport{
-		Changes: nonNil(edits.Made),
+		Changes: nonNil(edits.Changes),
 		Skipped: nonNil(recommended.Skipped),
 		Failed:  nonNil(slices.Concat(recommended.Failed, edits.Failed)),
 		Files:   []string{},

@@ -80,7 +80,7 @@ func isGroupFile(file, group string) bool {
 	return isEtcdManifest && owner == group
 }
 
-// collectSecrets sets the result's Secrets and Unseen. It sets Pending if a keyset, the encryption config or the API load
+// collectSecrets sets the result's Secrets and MissingSecrets. It sets Pending if a keyset, the encryption config or the API load
 // balancer is still missing, so that kops's output is not final.
 func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	known, err := publicKeysets(j.request.Store)
@@ -91,14 +91,14 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 	result.Secrets = slices.Clone(output.Secrets)
 	for _, path := range output.Secrets {
 		if name := (topology.StoreSecret{Path: path}).Keyset(); name != "" && known[path] == "" {
-			result.Unseen = append(result.Unseen, path)
+			result.MissingSecrets = append(result.MissingSecrets, path)
 			pending = append(pending, "the keyset "+name+" is not made yet")
 		}
 	}
 	if j.documents.cluster.mapField("spec")["encryptionConfig"] == true {
 		result.Secrets = append(result.Secrets, topology.EncryptionConfig)
 		if j.request.Store[topology.EncryptionConfig] == "" {
-			result.Unseen = append(result.Unseen, topology.EncryptionConfig)
+			result.MissingSecrets = append(result.MissingSecrets, topology.EncryptionConfig)
 			pending = append(pending, "the digest of "+topology.EncryptionConfig+" is not published yet")
 		}
 	}
@@ -115,7 +115,7 @@ func (j *job) collectSecrets(result *Result, output updateOutput) error {
 		pending = append(pending, "the load balancer of the API servers has no address yet")
 	}
 	slices.Sort(result.Secrets)
-	slices.Sort(result.Unseen)
+	slices.Sort(result.MissingSecrets)
 	if len(pending) > 0 {
 		result.Pending = slices.Min(pending)
 	}

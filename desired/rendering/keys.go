@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// Keys runs kops to generate the keysets and secrets in request.Make, and returns their content by path. They are never written
+// Keys runs kops to generate the keysets and secrets in request.Generate, and returns their content by path. They are never written
 // to disk or cached. The request must be a sketch whose Store has none of them.
 func (r *Renderer) Keys(ctx context.Context, version string, request Request) (map[string]string, error) {
 	j, err := r.newJob(ctx, version, request)
@@ -43,7 +43,7 @@ func (r *Renderer) Keys(ctx context.Context, version string, request Request) (m
 		return nil, fmt.Errorf("generate keys: %w", err)
 	}
 	generated := p.writtenFiles()
-	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Make, path) })
+	maps.DeleteFunc(generated, func(path, _ string) bool { return !slices.Contains(request.Generate, path) })
 	return generated, nil
 }
 

@@ -49,8 +49,8 @@ type Request struct {
 	// placeholders.
 	Predict func() (Request, error) `json:"-"`
 
-	// Make lists the paths of the keysets and secrets to generate. Only [Renderer.Keys] uses it.
-	Make []string `json:"make,omitempty"`
+	// Generate lists the paths of the keysets and secrets to generate. Only [Renderer.Keys] uses it.
+	Generate []string `json:"make,omitempty"`
 }
 
 // Account is the AWS account and region of the cluster.

@@ -18,8 +18,8 @@ type Result struct {
 	Public map[string]bool `json:"public,omitempty"`
 	// Secrets are the paths of keysets and secrets that must exist before any instance boots.
 	Secrets []string `json:"secrets,omitempty"`
-	// Unseen lists the Secrets for which [Request.Store] has no certificate or digest.
-	Unseen []string `json:"unseen,omitempty"`
+	// MissingSecrets lists the Secrets for which [Request.Store] has no certificate or digest.
+	MissingSecrets []string `json:"unseen,omitempty"`
 	// Topology has the AWS resources. Its launch templates have no user data, which is in Groups.
 	Topology topology.Topology `json:"topology"`
 	// Pending says why Groups and Files are not final yet, for example because a keyset or the load balancer's address is

@@ -18,18 +18,18 @@ func (p Plan) costLine() string {
 		return ""
 	}
 	if (len(c.Now) == 0 || allPricesUnknown(c.Now)) && allPricesUnknown(c.After) {
-		return "Cost a month: unknown; " + c.Priced
+		return "Cost a month: unknown; " + c.PriceNote
 	}
 	text := "Cost a month: " + formatTotals(c)
-	least := formatMoney(c.Currency, c.Least.Total())
-	most := formatMoney(c.Currency, c.Most.Total())
+	least := formatMoney(c.Currency, c.AtMinSize.Total())
+	most := formatMoney(c.Currency, c.AtMaxSize.Total())
 	if least != most {
 		text += fmt.Sprintf(", from %s to %s as groups scale", least, most)
 	}
-	if n := max(len(c.Now.Unknown()), len(c.After.Unknown()), len(c.Most.Unknown())); n > 0 {
+	if n := max(len(c.Now.Unknown()), len(c.After.Unknown()), len(c.AtMaxSize.Unknown())); n > 0 {
 		text += ", without " + printable.Count(n, "item") + " of unknown price"
 	}
-	return text + "; " + c.Priced
+	return text + "; " + c.PriceNote
 }
 
 func allPricesUnknown(b prices.Bill) bool { return len(b) == len(b.Unknown()) && len(b) > 0 }
@@ -132,7 +132,7 @@ func writeCostLines(b *strings.Builder, c prices.Comparison) {
 		if r.Note != "" {
 			note = " (" + r.Note + ")"
 		}
-		fmt.Fprintf(b, "  %12s → %-12s %s: %s%s\n", formatPrice(c, r.Now), formatPrice(c, r.After), formatCostOwner(r.Ref), r.What, note)
+		fmt.Fprintf(b, "  %12s → %-12s %s: %s%s\n", formatPrice(c, r.Now), formatPrice(c, r.After), formatCostOwner(r.Ref), r.Description, note)
 	}
 }
 
@@ -143,7 +143,7 @@ func markdownCost(p Plan) string {
 		now := formatPrice(p.Cost, r.Now)
 		after := formatPrice(p.Cost, r.After)
 		if r.Known() && now != after {
-			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", EscapeProse(now), EscapeProse(after), EscapeCode(formatCostOwner(r.Ref)), EscapeProse(r.What))
+			fmt.Fprintf(b, "| %s | %s | `%s` | %s |\n", EscapeProse(now), EscapeProse(after), EscapeCode(formatCostOwner(r.Ref)), EscapeProse(r.Description))
 		}
 	}
 	if b.Len() == 0 {
@@ -183,11 +183,11 @@ func costJSON(c prices.Comparison) *jsonCost {
 		return nil
 	}
 	out := &jsonCost{
-		Region: c.Region, Currency: c.Currency, Prices: c.Priced, Lines: []jsonPrice{},
-		Now: totalJSON(c.Now), After: totalJSON(c.After), Least: totalJSON(c.Least), Most: totalJSON(c.Most),
+		Region: c.Region, Currency: c.Currency, Prices: c.PriceNote, Lines: []jsonPrice{},
+		Now: totalJSON(c.Now), After: totalJSON(c.After), Least: totalJSON(c.AtMinSize), Most: totalJSON(c.AtMaxSize),
 	}
 	for _, r := range c.Rows() {
-		out.Lines = append(out.Lines, jsonPrice{r.Ref, r.What, knownPrice(r.Now), knownPrice(r.After), r.Note})
+		out.Lines = append(out.Lines, jsonPrice{r.Ref, r.Description, knownPrice(r.Now), knownPrice(r.After), r.Note})
 	}
 	return out
 }

@@ -149,7 +149,7 @@ func (p Plan) versionPhrases() (phrases []string) {
 			to = s.Want
 		}
 	}
-	if step := p.Rollout.UpgradeStep; !step.Last() {
+	if step := p.Rollout.UpgradeStep; !step.IsLast() {
 		to = step.Next[len(step.Next)-1]
 	}
 	return append(versionPhrase("Kubernetes", from, to), phrases...)

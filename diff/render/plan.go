@@ -47,9 +47,9 @@ type Plan struct {
 	Confirmations []confirm.Request
 	// Rollout describes how instances are replaced. It has no stages if none is replaced.
 	Rollout Rollout
-	// Cost is zero if the plan was not priced. If Bill is set, [Text] also prints the itemized bill.
-	Cost prices.Comparison
-	Bill bool
+	// Cost is zero if the plan was not priced. If ShowBill is set, [Text] also prints the itemized bill.
+	Cost     prices.Comparison
+	ShowBill bool
 }
 
 // allWarnings returns a warning for each unmanaged rule that exposes a service, followed by p.Warnings.
@@ -106,13 +106,13 @@ func (l Leftover) String() string {
 	return text + " is left over: " + l.Reason
 }
 
-// A Line is one change with its position in the apply order. After lists the changes that it waits for, and Why explains the
-// position. Both are empty for a forbidden change, which is never applied.
+// A Line is one change with its position in the apply order. After lists the changes that it waits for, and OrderReason
+// explains the position. Both are empty for a forbidden change, which is never applied.
 type Line struct {
-	Change diff.Change
-	After  []topology.Ref
-	Why    string
-	Zone   string
+	Change      diff.Change
+	After       []topology.Ref
+	OrderReason string
+	Zone        string
 	// Irreversible is set for a change that cannot be undone.
 	Irreversible bool
 }
@@ -130,7 +130,7 @@ func (l Line) reason() string {
 	if l.Change.Reason.Code != "" {
 		return l.Change.Reason.String()
 	}
-	return l.Why
+	return l.OrderReason
 }
 
 // formatInstance returns "ID (ZONE, ROLE)".

@@ -31,21 +31,21 @@ func night() Plan {
 		Cluster: "ha.example.com", Region: "us-east-1", Rollout: climbing(group),
 		Warnings: []string{"cluster.yaml:12:3: two control-plane nodes share us-east-1a: if that zone fails, etcd has no majority"},
 		Lines: []Line{
-			{Change: diff.Change{Ref: ref(topology.KindSubnet, "us-east-1d"), Effect: diff.Create}, Why: "nothing that it needs has to change first"},
+			{Change: diff.Change{Ref: ref(topology.KindSubnet, "us-east-1d"), Effect: diff.Create}, OrderReason: "nothing that it needs has to change first"},
 			{Change: diff.Change{Ref: vpc, Effect: diff.InPlace, Fields: []diff.FieldChange{
 				{Path: "dnsHostnames", Have: "false", Want: "true"}, {Path: "tags[team]", Want: `"sre"`},
-			}}, Why: "nothing that it needs has to change first"},
+			}}, OrderReason: "nothing that it needs has to change first"},
 			{Change: diff.Change{Ref: ref(topology.KindNATGateway, "us-east-1a"), Effect: diff.Replace, Fields: []diff.FieldChange{
 				{Path: "elasticIP", Have: "elastic-ip/old", Want: "elastic-ip/new"},
-			}}, After: []topology.Ref{vpc}, Why: "it needs vpc/ha.example.com"},
+			}}, After: []topology.Ref{vpc}, OrderReason: "it needs vpc/ha.example.com"},
 			{Change: diff.Change{Ref: group, Effect: diff.Roll, Fields: []diff.FieldChange{
 				{Path: "template", Have: "67c249e874a8", Want: "f8b7ac9944e6"},
-			}}, After: []topology.Ref{vpc}, Zone: "us-east-1b", Why: "one control-plane zone at a time: us-east-1b comes after us-east-1a", Irreversible: true},
+			}}, After: []topology.Ref{vpc}, Zone: "us-east-1b", OrderReason: "one control-plane zone at a time: us-east-1b comes after us-east-1a", Irreversible: true},
 			{Change: diff.Change{Ref: ref(topology.KindSecurityGroup, "bastion"), Effect: diff.Delete, Reason: condition.Of(condition.NoLongerWanted)},
-				After: []topology.Ref{group}, Why: "removals come last"},
+				After: []topology.Ref{group}, OrderReason: "removals come last"},
 			{Change: diff.Change{Ref: ref(topology.KindIAMRole, "nodes"), Effect: diff.InPlace, Fields: []diff.FieldChange{
 				{Path: "inlinePolicies[nodes.ha.example.com]", Have: "", Want: `{"Statement":[` + strings.Repeat(`{"Action":"ec2:DescribeInstances"},`, 9) + `]}`},
-			}}, Why: "nothing that it needs has to change first"},
+			}}, OrderReason: "nothing that it needs has to change first"},
 			{Change: diff.Change{Ref: ref(topology.KindVolume, "a.etcd-main"), Effect: diff.Forbid, Reason: condition.Of(condition.VolumeShrinks),
 				Fields: []diff.FieldChange{{Path: "sizeGiB", Have: "20", Want: "10"}}}},
 		},
@@ -58,14 +58,14 @@ func night() Plan {
 // climbing is the rollout of an upgrade step: a control-plane node that is to be repaired, then workers.
 func climbing(master topology.Ref) Rollout {
 	return Rollout{
-		UpgradeStep: &diff.UpgradeStep{Number: 1, Of: 2, Version: "v1.33.13", Next: []string{"v1.34.2"}},
+		UpgradeStep: &diff.UpgradeStep{Number: 1, Total: 2, Version: "v1.33.13", Next: []string{"v1.34.2"}},
 		Stages: []Stage{{
 			Group: master, Role: topology.ControlPlane, Zones: []string{"us-east-1b"},
 			Instances: []OutgoingInstance{{"i-0b1b2c3d4e5f60718", "us-east-1b", "made from an older template"}},
 			Gate:      "every other control-plane node is ready, the members of etcd are healthy voters without it, and a snapshot is fresh", Order: "nothing has to change first",
-			Now:     "wait: zone us-east-1c is in progress",
-			Margins: []Margin{{"events", 3, 2, 2, 2, 3}, {"main", 3, 2, 3, 2, 3}},
-			Each:    252, Seconds: 252, Learned: 3, Within: 900,
+			Now:                "wait: zone us-east-1c is in progress",
+			Margins:            []Margin{{"events", 3, 2, 2, 2, 3}, {"main", 3, 2, 3, 2, 3}},
+			SecondsPerInstance: 252, Seconds: 252, SampleSize: 3, ReadyWithin: 900,
 		}, {
 			Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: "nodes.ha.example.com"}, Role: topology.Worker, Zones: []string{"us-east-1a", "us-east-1b"},
 			Instances: []OutgoingInstance{
@@ -73,7 +73,7 @@ func climbing(master topology.Ref) Rollout {
 				{"i-0b000000000000003", "us-east-1b", "made from an older template"},
 			},
 			Warm: 1, Gate: "every control-plane node is ready", Order: "workers follow the control plane",
-			Pace: &Pace{Surge: 1, Batches: 3, Canary: true}, Each: 300, Seconds: 900, Within: 1200,
+			Pace: &Pace{Surge: 1, Batches: 3, Canary: true}, SecondsPerInstance: 300, Seconds: 900, ReadyWithin: 1200,
 		}},
 		Seconds: 1152, Members: "members as etcd answered at 22:00:00 UTC",
 	}
@@ -189,7 +189,7 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 
 func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 	bill := func(disk string) prices.Bill {
-		return prices.Bill{{What: "instances", Monthly: 70}, {What: disk, Monthly: math.NaN()}}
+		return prices.Bill{{Description: "instances", Monthly: 70}, {Description: disk, Monthly: math.NaN()}}
 	}
 	for after, want := range map[string]string{"20 GiB": "unchanged", "900 GiB": "+$0.00 of what is known"} {
 		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill("20 GiB"), After: bill(after)}}
@@ -202,8 +202,8 @@ func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 func TestAnUnpricedMachineTypeIsNoSaving(t *testing.T) {
 	p := Plan{Lines: night().Lines[:1], Cost: prices.Comparison{
 		Region: "r", Currency: "USD",
-		Now:   prices.Bill{{What: "network", Monthly: 30}, {What: "t3.medium", Monthly: 70}},
-		After: prices.Bill{{What: "network", Monthly: 30}, {What: "p9.huge", Monthly: math.NaN()}},
+		Now:   prices.Bill{{Description: "network", Monthly: 30}, {Description: "t3.medium", Monthly: 70}},
+		After: prices.Bill{{Description: "network", Monthly: 30}, {Description: "p9.huge", Monthly: math.NaN()}},
 	}}
 	if got := Summarize(p).rowLines("Cost"); !strings.HasPrefix(got[0], "Unknown") {
 		t.Errorf("the cost is %q", got)

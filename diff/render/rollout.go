@@ -46,14 +46,14 @@ type Stage struct {
 	Margins []Margin `json:"margins,omitempty"`
 	// Pace is nil for control-plane nodes, which are replaced one at a time.
 	Pace *Pace `json:"pace,omitempty"`
-	// Each is the expected number of seconds until one instance's replacement is ready, and Seconds is the expected duration of
-	// the stage. Learned is the number of earlier instances that the estimate is based on; if it is zero, the estimate is a
-	// guess.
-	Each    int `json:"each"`
-	Seconds int `json:"seconds"`
-	Learned int `json:"learned"`
-	// Within is how many seconds an instance may take to become ready before the rollout halts.
-	Within int `json:"within"`
+	// SecondsPerInstance is the expected number of seconds until one instance's replacement is ready, and Seconds is the expected
+	// duration of the stage. SampleSize is the number of earlier instances that the estimate is based on; if it is zero, the
+	// estimate is a guess.
+	SecondsPerInstance int `json:"each"`
+	Seconds            int `json:"seconds"`
+	SampleSize         int `json:"learned"`
+	// ReadyWithin is how many seconds an instance may take to become ready before the rollout halts.
+	ReadyWithin int `json:"within"`
 }
 
 // GateOpen is the value of [Stage.Now] if the instance could be replaced right now.
@@ -63,8 +63,8 @@ const GateOpen = "it may go"
 type OutgoingInstance struct {
 	ID   string `json:"id"`
 	Zone string `json:"zone"`
-	// Why is the reason for the replacement, worded to follow "it was".
-	Why string `json:"why"`
+	// Reason is the reason for the replacement, worded to follow "it was".
+	Reason string `json:"why"`
 }
 
 // A Margin is how many members of an etcd cluster are healthy before, during and after a stage.
@@ -127,14 +127,14 @@ func (s Stage) describeDuration() string {
 		return "no instance runs; the next one is made from the new template"
 	}
 	basis := "a guess, as no instance has told yet"
-	if s.Learned > 0 {
-		basis = "as " + printable.Count(s.Learned, "instance") + " of this role took"
+	if s.SampleSize > 0 {
+		basis = "as " + printable.Count(s.SampleSize, "instance") + " of this role took"
 	}
 	text := FormatEstimate(s.Seconds)
 	if len(s.Instances) > 1 {
-		text += ", " + FormatEstimate(s.Each) + " each"
+		text += ", " + FormatEstimate(s.SecondsPerInstance) + " each"
 	}
-	return text + " (" + basis + "); halts if one is not ready within " + printable.Duration(time.Duration(s.Within)*time.Second)
+	return text + " (" + basis + "); halts if one is not ready within " + printable.Duration(time.Duration(s.ReadyWithin)*time.Second)
 }
 
 // FormatEstimate formats an estimated number of seconds as "about" and a duration, rounded up to whole minutes.
@@ -149,7 +149,7 @@ const maxListedInstances = 12
 func (s Stage) instanceLines() []string {
 	ids := map[string][]string{}
 	for _, m := range s.Instances {
-		ids[m.Why] = append(ids[m.Why], m.ID+" ("+m.Zone+")")
+		ids[m.Reason] = append(ids[m.Reason], m.ID+" ("+m.Zone+")")
 	}
 	var lines []string
 	for _, why := range slices.Sorted(maps.Keys(ids)) {

@@ -70,7 +70,7 @@ func Text(w io.Writer, p Plan, paint Painter) error {
 	if line := p.costLine(); line != "" {
 		b.WriteString(line + "\n")
 	}
-	if p.Bill {
+	if p.ShowBill {
 		writeCostLines(b, p.Cost)
 	}
 	for _, sentence := range p.firstPlanText() {

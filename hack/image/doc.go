@@ -1,4 +1,4 @@
-// Package image answers: what is in the container image of quorate?
+// Package image builds the container image of quorate.
 //
 // It makes the image without a Docker daemon and without a base image: the static binaries, what a program cannot do
 // without on an empty root, and nothing else. Start with [Build], which puts an image together from binaries. The Makefile

@@ -63,9 +63,9 @@ func run(ctx context.Context, out io.Writer, region, source string, now time.Tim
 	return err
 }
 
-// listRegions returns the sorted names of the regions that are enabled in the account. It sends the request to the region from.
-func listRegions(ctx context.Context, from string) ([]string, error) {
-	c, err := awsapi.Load(ctx, awsapi.Options{Region: from})
+// listRegions returns the sorted names of the regions that are enabled in the account. The request goes to queryRegion.
+func listRegions(ctx context.Context, queryRegion string) ([]string, error) {
+	c, err := awsapi.Load(ctx, awsapi.Options{Region: queryRegion})
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func serve(t *testing.T) *awssim.Region {
 	return region
 }
 
-func TestWhatAWSSellsIsWrittenDown(t *testing.T) {
+func TestTableListsAllOfferedTypes(t *testing.T) {
 	serve(t)
 	var out strings.Builder
 	if err := run(t.Context(), &out, "us-east-1", "a test", time.Date(2026, 8, 1, 12, 0, 0, 0, time.UTC)); err != nil {
@@ -46,7 +46,7 @@ func TestWhatAWSSellsIsWrittenDown(t *testing.T) {
 	}
 }
 
-func TestARegionThatDoesNotAnswerLeavesNoTable(t *testing.T) {
+func TestNothingIsWrittenIfARegionFails(t *testing.T) {
 	serve(t).SetIntercept(awssim.OnOperation("ec2", "DescribeInstanceTypes", awssim.Deny))
 	var out strings.Builder
 	if err := run(t.Context(), &out, "us-east-1", "a test", time.Now()); err == nil || out.Len() > 0 {

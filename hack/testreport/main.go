@@ -1,4 +1,4 @@
-// Command testreport answers: which tests of a run failed, and how is each rerun?
+// Command testreport lists the failed tests of a run, each with the command to rerun it.
 //
 // It runs go test:
 //

@@ -13,43 +13,44 @@ import (
 )
 
 var (
-	parameter = regexp.MustCompile(`\{([a-z]+)\}`)
-	// readers are the functions that find something out about a text.
-	readers = regexp.MustCompile(`^(Contains|ContainsAny|Count|Cut|CutPrefix|CutSuffix|EqualFold|Fields|Find\w*|HasPrefix|HasSuffix|Index|MatchString|ReplaceAllString|Split|SplitN|TrimPrefix|TrimSuffix)$`)
+	// parameterPattern matches a {parameter} in the message or remedy of a condition.
+	parameterPattern = regexp.MustCompile(`\{([a-z]+)\}`)
+	// textInspectors matches the functions of packages strings and regexp that search or split a string.
+	textInspectors = regexp.MustCompile(`^(Contains|ContainsAny|Count|Cut|CutPrefix|CutSuffix|EqualFold|Fields|Find\w*|HasPrefix|HasSuffix|Index|MatchString|ReplaceAllString|Split|SplitN|TrimPrefix|TrimSuffix)$`)
 )
 
-// TestReasonsAreValues holds that each code of package condition is made somewhere, with the parameters that its
-// sentence has.
-func TestReasonsAreValues(t *testing.T) {
-	table, made := conditions(t), map[string]bool{"ReconcileCrashed": true} // condition.Recover makes it
+// Each code of package condition must be used somewhere, and always with exactly the parameters of its message and remedy.
+func TestEveryConditionIsUsedWithItsParameters(t *testing.T) {
+	declared := declaredConditions(t)
+	used := map[string]bool{"ReconcileCrashed": true} // condition.Recover creates it
 	for dir := range packageImports(t) {
 		if dir == "condition" {
 			continue
 		}
-		for name, file := range sources(t, dir) {
+		for name, file := range parseSources(t, dir) {
 			ast.Inspect(file, func(n ast.Node) bool {
-				if code, names := madeBy(n); code != "" {
-					made[code] = true
-					if want, is := table[code]; !is || !slices.Equal(names, want) {
-						t.Errorf("%s/%s: condition.%s has the parameters %q, and is made with %q", dir, name, code, want, names)
+				if code, names := parseConditionOf(n); code != "" {
+					used[code] = true
+					if want, is := declared[code]; !is || !slices.Equal(names, want) {
+						t.Errorf("%s/%s: condition.%s has the parameters %q, but is created with %q", dir, name, code, want, names)
 					}
 				}
 				return true
 			})
 		}
 	}
-	for code := range table {
-		if !made[code] {
-			t.Errorf("condition.%s: nothing has this reason", code)
+	for code := range declared {
+		if !used[code] {
+			t.Errorf("condition.%s is never used", code)
 		}
 	}
 }
 
-// conditions are the codes of the table, each with its parameters in order.
-func conditions(t *testing.T) map[string][]string {
+// declaredConditions returns the sorted parameter names of each code that package condition defines.
+func declaredConditions(t *testing.T) map[string][]string {
 	t.Helper()
-	table := map[string][]string{}
-	for name, file := range sources(t, "condition") {
+	declared := map[string][]string{}
+	for name, file := range parseSources(t, "condition") {
 		ast.Inspect(file, func(n ast.Node) bool {
 			spec, is := n.(*ast.ValueSpec)
 			if !is || len(spec.Values) != 1 {
@@ -57,48 +58,49 @@ func conditions(t *testing.T) map[string][]string {
 			}
 			if call, is := spec.Values[0].(*ast.CallExpr); is && len(call.Args) == 5 {
 				code := spec.Names[0].Name
-				if text(call.Args[0]) != code {
-					t.Errorf("%s: condition.%s is called %q", name, code, text(call.Args[0]))
+				if stringLiteral(call.Args[0]) != code {
+					t.Errorf("%s: condition.%s is defined with the different name %q", name, code, stringLiteral(call.Args[0]))
 				}
-				table[code] = []string{}
-				for _, found := range parameter.FindAllStringSubmatch(text(call.Args[2])+text(call.Args[4]), -1) {
-					table[code] = append(table[code], found[1])
+				declared[code] = []string{}
+				for _, found := range parameterPattern.FindAllStringSubmatch(stringLiteral(call.Args[2])+stringLiteral(call.Args[4]), -1) {
+					declared[code] = append(declared[code], found[1])
 				}
-				table[code] = inOrder(slices.DeleteFunc(table[code], func(name string) bool { return name == "do" }))
+				declared[code] = sortedUnique(slices.DeleteFunc(declared[code], func(name string) bool { return name == "do" }))
 			}
 			return true
 		})
 	}
-	return table
+	return declared
 }
 
-// madeBy is the code of a call of condition.Of, with the names of its parameters in order.
-func madeBy(n ast.Node) (code string, names []string) {
+// parseConditionOf returns the code and the sorted parameter names of a call of condition.Of. For other nodes, code is "".
+func parseConditionOf(n ast.Node) (code string, names []string) {
 	call, is := n.(*ast.CallExpr)
-	if !is || !selects(call.Fun, "condition", "Of") {
+	if !is || !isSelector(call.Fun, "condition", "Of") {
 		return "", nil
 	}
 	names = []string{}
 	for i := 1; i < len(call.Args); i += 2 {
-		names = append(names, text(call.Args[i]))
+		names = append(names, stringLiteral(call.Args[i]))
 	}
 	if of, is := call.Args[0].(*ast.SelectorExpr); is {
-		return of.Sel.Name, inOrder(names)
+		return of.Sel.Name, sortedUnique(names)
 	}
-	return "a code that is not written there", names
+	return "(not a named code)", names
 }
 
-// mayRead are the files that may read a sentence, each with its reason.
-var mayRead = map[string]string{
+// mayInspectMessages lists the only files that may compare or search a human-readable message, each with its reason.
+var mayInspectMessages = map[string]string{
 	"actual/apiendpoint.go":                  "only its description says which load balancer a network interface belongs to",
 	"actual/leftovers.go":                    "only its description says which load balancer a network interface belongs to",
-	"apply/resource/balancers.go":            "a Classic load balancer has no state for an instance that it drains",
-	"apply/resource/autoscalinggroup.go":     "Auto Scaling has one code for all refusals",
+	"apply/resource/balancers.go":            "a Classic load balancer reports a draining instance only as text",
+	"apply/resource/autoscalinggroup.go":     "Auto Scaling uses one error code for all refusals",
 	"apply/controlplane/etcdclient/reach.go": "proxies report a refused connection as text",
+	"internal/prices/compare.go":             "it matches the lines of two bills by their description",
 	"internal/kube/forward.go":               "client-go reports a refused upgrade as text",
 	"internal/kube/readyz.go":                "the API server lists its checks as text",
-	"apply/node/cloud.go":                    "Auto Scaling has one code for all refusals",
-	"apply/resource/instance.go":             "Auto Scaling has one code for all refusals",
+	"apply/node/cloud.go":                    "Auto Scaling uses one error code for all refusals",
+	"apply/resource/instance.go":             "Auto Scaling uses one error code for all refusals",
 	"sync/checkup/groups.go":                 "it quotes an activity of Auto Scaling without its full stop",
 	"cmd/quorate/check.go":                   "it does not print the same line twice",
 	"internal/awsapi/errors.go":              "it classifies AWS's errors",
@@ -108,55 +110,62 @@ var mayRead = map[string]string{
 	"sync/hosts/host/gitlabstatus.go":        "it posts a pending status again only if its text has changed",
 	"sync/publisher.go":                      "it does not write \"halted\" twice",
 	"sync/git/gitrepo/errors.go":             "Git servers and SSH report errors as text",
-	"sync/hosts/commitstatus/status.go":      "it shortens a sentence without cutting its remedy",
+	"sync/hosts/commitstatus/status.go":      "it shortens a message without cutting its remedy",
 }
 
-func TestNoDecisionDependsOnASentence(t *testing.T) {
+func TestNoDecisionDependsOnMessageText(t *testing.T) {
 	for dir := range packageImports(t) {
 		if dir == "condition" || dir == "sync/schedule" || strings.HasPrefix(dir, "sim/") {
 			continue
 		}
-		for name, file := range sources(t, dir) {
+		for name, file := range parseSources(t, dir) {
 			name = strings.TrimPrefix(name, root+"/")
 			var found []string
 			for _, decl := range file.Decls {
-				found = append(found, readSentences(decl)...)
+				found = append(found, findInspectedMessages(decl)...)
 			}
-			if allowed := mayRead[name] != ""; allowed != (len(found) > 0) {
-				t.Errorf("%s reads the sentences %q (listed in mayRead: %t): decide by a code", name, found, allowed)
+			if allowed := mayInspectMessages[name] != ""; allowed != (len(found) > 0) {
+				t.Errorf("%s inspects the messages %q (listed in mayInspectMessages: %t): decide by a condition code, or update that list", name, found, allowed)
 			}
 		}
 	}
 }
 
-// sentences are the local variables that were given a sentence. The lint goes by names, since checking types would
-// mean compiling all dependencies.
-type sentences map[string]bool
+// messageNames are the fields and methods that yield a human-readable message, or a condition that formats as one.
+var messageNames = strings.Fields(`
+	Cause Description MainCondition NotReadyReason OrderReason ReadError Reason Remedy Sentence Trouble UnhealthyReason Why
+	WorstFinding`)
 
-// readSentences lists the sentences that a declaration compares or searches. Asking whether one is empty is allowed.
-func readSentences(decl ast.Node) (found []string) {
-	s := sentences{"why": true}
+// messageVariables is the set of local variables that hold a human-readable message. The check relies on names, because type
+// checking would mean compiling all dependencies.
+type messageVariables map[string]bool
+
+// findInspectedMessages returns the messages that a declaration compares or searches. Checking for an empty one is allowed.
+func findInspectedMessages(decl ast.Node) (found []string) {
+	s := messageVariables{"why": true}
 	ast.Inspect(decl, func(n ast.Node) bool {
 		var read []ast.Expr
 		switch n := n.(type) {
 		case *ast.AssignStmt:
 			for i, value := range n.Rhs {
-				if local, is := n.Lhs[i].(*ast.Ident); is && s.has(value) {
+				if local, is := n.Lhs[i].(*ast.Ident); is && s.isMessage(value) {
 					s[local.Name] = true
 				}
 			}
 		case *ast.BinaryExpr:
-			if (n.Op == token.EQL || n.Op == token.NEQ) && text(n.X) != "" && text(n.Y) != "" && types.ExprString(n.Y) != "nil" {
+			isComparison := n.Op == token.EQL || n.Op == token.NEQ
+			checksForEmpty := stringLiteral(n.X) == "" || stringLiteral(n.Y) == "" || types.ExprString(n.Y) == "nil"
+			if isComparison && !checksForEmpty {
 				read = []ast.Expr{n.X, n.Y}
 			}
 		case *ast.SwitchStmt:
 			read = []ast.Expr{n.Tag}
 		case *ast.CallExpr:
-			if f, is := n.Fun.(*ast.SelectorExpr); is && readers.MatchString(f.Sel.Name) {
+			if f, is := n.Fun.(*ast.SelectorExpr); is && textInspectors.MatchString(f.Sel.Name) {
 				read = n.Args
 			}
 		}
-		if i := slices.IndexFunc(read, s.has); i >= 0 && types.ExprString(read[i]) != "trigger.Reason" { // a schedule.Reason is a code
+		if i := slices.IndexFunc(read, s.isMessage); i >= 0 && types.ExprString(read[i]) != "trigger.Reason" { // a schedule.Reason is a code
 			found = append(found, types.ExprString(read[i]))
 		}
 		return true
@@ -164,23 +173,37 @@ func readSentences(decl ast.Node) (found []string) {
 	return found
 }
 
-func (s sentences) has(e ast.Expr) bool {
+// isMessage reports whether an expression appears to be a human-readable message, or to be derived from one.
+func (s messageVariables) isMessage(e ast.Expr) bool {
 	switch e := e.(type) {
 	case *ast.Ident:
 		return s[e.Name]
 	case *ast.BinaryExpr:
-		return e.Op == token.ADD && (s.has(e.X) || s.has(e.Y))
+		return e.Op == token.ADD && (s.isMessage(e.X) || s.isMessage(e.Y))
 	case *ast.SelectorExpr:
-		return slices.Contains([]string{"Cause", "Description", "Reason", "Remedy", "Sentence", "Trouble", "Why"}, e.Sel.Name) || e.Sel.Name == "String" && s.has(e.X)
+		if e.Sel.Name == "String" {
+			return s.isMessage(e.X)
+		}
+		return slices.Contains(messageNames, e.Sel.Name)
 	case *ast.CallExpr:
 		f, is := e.Fun.(*ast.SelectorExpr)
-		return is && (s.has(f) || slices.Contains([]string{"Error", "Explain", "WithRemedy"}, f.Sel.Name) ||
-			slices.Contains([]string{"aws", "fmt", "printable", "strings"}, types.ExprString(f.X)) && slices.ContainsFunc(e.Args, s.has))
+		if !is {
+			return false
+		}
+		if s.isMessage(f) || slices.Contains([]string{"Error", "Explain", "ExplainLaunchFailure", "WithRemedy"}, f.Sel.Name) {
+			return true
+		}
+		if f.Sel.Name == "Describe" && len(e.Args) == 0 { // with arguments, it reads from AWS
+			return true
+		}
+		transformsText := slices.Contains([]string{"aws", "fmt", "printable", "strings"}, types.ExprString(f.X))
+		return transformsText && slices.ContainsFunc(e.Args, s.isMessage)
 	}
 	return false
 }
 
-func selects(e ast.Expr, pkg, name string) bool {
+// isSelector reports whether an expression is pkg.name.
+func isSelector(e ast.Expr, pkg, name string) bool {
 	s, is := e.(*ast.SelectorExpr)
 	if !is || s.Sel.Name != name {
 		return false
@@ -189,8 +212,8 @@ func selects(e ast.Expr, pkg, name string) bool {
 	return is && of.Name == pkg
 }
 
-// text is what a literal says, and otherwise something that no literal does.
-func text(e ast.Expr) string {
+// stringLiteral returns the value of a string literal. For any other expression it returns "\x00", which differs from "".
+func stringLiteral(e ast.Expr) string {
 	if lit, is := e.(*ast.BasicLit); is {
 		if s, err := strconv.Unquote(lit.Value); err == nil {
 			return s
@@ -199,12 +222,12 @@ func text(e ast.Expr) string {
 	return "\x00"
 }
 
-func inOrder(names []string) []string {
+func sortedUnique(names []string) []string {
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-func TestAReasonThatIsReadWouldBeFound(t *testing.T) {
+func TestInspectedMessagesAreDetected(t *testing.T) {
 	for line, want := range map[string]bool{
 		`o.Reason.String() == "paused"`:              true,
 		`"paused" != r.Reason()`:                     true,
@@ -225,12 +248,12 @@ func TestAReasonThatIsReadWouldBeFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := len(readSentences(e)) > 0; got != want {
+		if got := len(findInspectedMessages(e)) > 0; got != want {
 			t.Errorf("%s: found %t", line, got)
 		}
 	}
 	e, _ := parser.ParseExpr(`condition.Of(condition.Paused, "why", x)`)
-	if code, names := madeBy(e); code != "Paused" || !slices.Equal(names, []string{"why"}) {
-		t.Errorf("%s with %q is made", code, names)
+	if code, names := parseConditionOf(e); code != "Paused" || !slices.Equal(names, []string{"why"}) {
+		t.Errorf("parseConditionOf = %s, %q; want Paused, [why]", code, names)
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // constructedIn lists, for each part of the service, the only files outside tests that may construct it. The simulator and
-// the chaos suite are included: they must run the program that ships.
+// the chaos suite are included: they must test the real service.
 var constructedIn = map[string][]string{
 	"reconcile.New":     {"sync/service.go"},
 	"reconcile.Planner": {"sync/access/stages.go"},
@@ -19,19 +19,19 @@ var constructedIn = map[string][]string{
 func TestTheServiceIsConstructedInOnePlace(t *testing.T) {
 	found := map[string]bool{}
 	for dir := range packageImports(t) {
-		for name, file := range sources(t, dir) {
+		for name, file := range parseSources(t, dir) {
 			name = strings.TrimPrefix(name, root+"/")
 			for n := range ast.Preorder(file) {
-				var made ast.Expr
+				var constructor ast.Expr
 				switch n := n.(type) {
 				case *ast.CallExpr:
-					made = n.Fun
+					constructor = n.Fun
 				case *ast.CompositeLit:
 					if len(n.Elts) > 0 {
-						made = n.Type
+						constructor = n.Type
 					}
 				}
-				sel, ok := made.(*ast.SelectorExpr)
+				sel, ok := constructor.(*ast.SelectorExpr)
 				if !ok {
 					continue
 				}
@@ -47,7 +47,7 @@ func TestTheServiceIsConstructedInOnePlace(t *testing.T) {
 	}
 	for part := range constructedIn {
 		if !found[part] {
-			t.Errorf("nothing constructs %s", part)
+			t.Errorf("nothing constructs %s: update constructedIn", part)
 		}
 	}
 }

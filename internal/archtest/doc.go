@@ -1,6 +1,6 @@
-// Package archtest answers one question: which package may import which?
+// Package archtest enforces the architecture rules that the compiler cannot check.
 //
-// The answer is the table in table_test.go, with a reason for each row. An import that is not in it fails the tests,
-// and so does a package without a row. Other tests here hold the code to rules that no compiler knows: package actual
-// only reads AWS, private keys are opened in one place, and no text uses a word that docs/development/style.md rejects.
+// It contains only tests. Start with table_test.go, which lists what each package may import, and why. An import that is not
+// listed fails the tests, and so does a package without a row. Other tests check, for example, that package actual only reads
+// AWS, that private keys are opened in one place, and that no text uses a word that docs/development/style.md rejects.
 package archtest

@@ -13,11 +13,11 @@ import (
 
 const module = "github.com/quorate/quorate/"
 
-// root is the module's folder, seen from this package.
+// root is the path of the module's root directory, relative to this package.
 const root = "../.."
 
-// packageImports maps each package of the module, by its path below it, to what it imports as
-// the product is built: tests may import what they like.
+// packageImports returns the imports of each package in the module, by the package's path relative to the module. It ignores
+// test files.
 func packageImports(t *testing.T) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}
@@ -25,7 +25,7 @@ func packageImports(t *testing.T) map[string][]string {
 		if err != nil || !d.IsDir() {
 			return err
 		}
-		if dir != root && outside(dir) {
+		if dir != root && isOutsideModule(dir) {
 			return filepath.SkipDir
 		}
 		p, err := build.ImportDir(dir, 0)
@@ -40,21 +40,21 @@ func packageImports(t *testing.T) map[string][]string {
 		t.Fatal(err)
 	}
 	if len(all) < 2 {
-		t.Fatalf("found %d packages, so there is nothing this test could find out", len(all))
+		t.Fatalf("found only %d packages: is root correct?", len(all))
 	}
 	return all
 }
 
-// outside folders hold no package of the product or its simulated region: modules that only build programs for tests, and
-// what the go command skips, too.
-func outside(dir string) bool {
+// isOutsideModule reports whether the go command skips a directory: testdata, a name that starts with "." or "_", or a nested
+// module.
+func isOutsideModule(dir string) bool {
 	name := filepath.Base(dir)
 	_, err := os.Stat(filepath.Join(dir, "go.mod"))
 	return name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || err == nil
 }
 
-// covers says whether a list of packages and patterns names the package.
-func covers(list []string, pkg string) bool {
+// matchesAny reports whether pkg is in the list, or matches one of its "x/..." patterns.
+func matchesAny(list []string, pkg string) bool {
 	return slices.ContainsFunc(list, func(entry string) bool {
 		if below, ok := strings.CutSuffix(entry, "/..."); ok {
 			return pkg == below || strings.HasPrefix(pkg, below+"/")
@@ -63,78 +63,105 @@ func covers(list []string, pkg string) bool {
 	})
 }
 
-// violations lists what is wrong with one package's imports.
-func violations(pkg string, imports []string) []string {
-	r, known := table[pkg]
-	if !known {
-		return []string{"package " + pkg + " has no row in internal/archtest/table_test.go: write down what it may import, and why"}
+// findViolations returns a message for each rule that the imports of a package break.
+func findViolations(pkg string, imports []string) []string {
+	if _, known := importRules[pkg]; !known {
+		return []string{"package " + pkg + " has no row in internal/archtest/table_test.go: add one that says what it may import, and why"}
 	}
-	var wrong []string
+	var violations []string
+	forbid := func(imported, reason string) {
+		violations = append(violations, pkg+" must not import "+imported+": "+reason)
+	}
 	for _, path := range imports {
-		inside, ours := strings.CutPrefix(path, module)
-		switch {
-		case ours && strings.HasPrefix(pkg, inside+"/"):
-			wrong = append(wrong, pkg+" must not import "+inside+", which it is a part of: doors only go down")
-		case ours && strings.HasPrefix(pkg, "apply/operation/") && strings.HasPrefix(inside, "apply/operation/"):
-			wrong = append(wrong, pkg+" must not import "+inside+": no operation imports another")
-		case ours && strings.HasPrefix(pkg, "sync/view/") && covers([]string{"apply/...", "sync/reconcile/..."}, inside):
-			wrong = append(wrong, pkg+" must not import "+inside+": "+aView)
-		case ours && !covers(r.imports, inside):
-			wrong = append(wrong, pkg+" must not import "+inside+": "+r.why)
-		case !ours && strings.Contains(path, ".") && slices.Contains(pure, pkg):
-			wrong = append(wrong, pkg+" must not import "+path+": it imports only the standard library")
+		if imported, inModule := strings.CutPrefix(path, module); inModule {
+			if reason := checkModuleImport(pkg, imported); reason != "" {
+				forbid(imported, reason)
+			}
+			continue
 		}
-		for _, o := range outsiders {
-			if strings.HasPrefix(path, o.prefix) && !covers(o.users, pkg) {
-				wrong = append(wrong, pkg+" must not import "+path+": "+o.why)
+		if isThirdParty := strings.Contains(path, "."); isThirdParty && slices.Contains(stdlibOnly, pkg) {
+			forbid(path, "it may import only the standard library")
+		}
+		for _, rule := range libraryRules {
+			if strings.HasPrefix(path, rule.prefix) && !matchesAny(rule.users, pkg) {
+				forbid(path, rule.reason)
 			}
 		}
 	}
-	return wrong
+	return violations
+}
+
+// checkModuleImport returns the reason why pkg must not import another package of this module, or "" if it may.
+func checkModuleImport(pkg, imported string) string {
+	rule := importRules[pkg]
+	switch {
+	case strings.HasPrefix(pkg, imported+"/") && mayImportParent[pkg] == "":
+		return "a package must not import its parent"
+	case strings.HasPrefix(pkg, "apply/operation/") && strings.HasPrefix(imported, "apply/operation/"):
+		return "no operation imports another"
+	case strings.HasPrefix(pkg, "sync/view/") && matchesAny([]string{"apply/...", "sync/reconcile/..."}, imported):
+		return viewReason
+	case !matchesAny(rule.imports, imported):
+		return rule.reason + " (see its row in internal/archtest/table_test.go)"
+	}
+	return ""
 }
 
 func TestPackagesImportOnlyWhatTheTableAllows(t *testing.T) {
 	for name, imports := range packageImports(t) {
-		for _, wrong := range violations(name, imports) {
-			t.Error(wrong)
+		for _, violation := range findViolations(name, imports) {
+			t.Error(violation)
 		}
 	}
 }
 
-func TestTheTableNoticesWhatItIsFor(t *testing.T) {
+func TestForbiddenImportsAreDetected(t *testing.T) {
 	for name, c := range map[string]struct {
 		pkg, imports string
-		wrong        string // part of the message; empty if the import is fine
+		want         string // part of the message; empty if the import is allowed
 	}{
-		"a new package":                 {"brandnew", "fmt", "has no row"},
-		"a stage imports a stage":       {"desired", module + "actual", "desired must not import actual: it is a function"},
-		"a stage imports the loop":      {"diff", module + "sync", "diff must not import sync"},
-		"a subfolder imports its stage": {"apply/order", module + "apply", "apply/order must not import apply, which it is a part of"},
-		"an operation imports another":  {"apply/operation/stop", module + "apply/operation/repair", "no operation imports another"},
-		"a view imports the reconcile":  {"sync/view/notify", module + "sync/reconcile", "a view formats a status"},
-		"a view imports apply":          {"sync/view/audit", module + "apply/controlplane", "a view formats a status"},
-		"apply reads a plan":            {"apply", module + "diff", ""},
-		"sync joins the stages":         {"sync", module + "sync/reconcile", ""},
-		"a pattern is no prefix":        {"cmd/quorate", module + "applying", "cmd/quorate must not import applying"},
-		"a folder imports its parent":   {"sync/view/web", module + "sync", "doors only go down"},
-		"the model uses a library":      {"topology", "golang.org/x/exp/maps", "only the standard library"},
-		"the model uses the standard":   {"topology", "net/netip", ""},
-		"AWS types in the middle":       {"diff", "github.com/aws/aws-sdk-go-v2/service/ec2/types", "stay at the edges"},
-		"a second package talks Git":    {"sync", "github.com/go-git/go-git/v5", "only one package talks Git"},
+		"a new package":                        {"brandnew", "fmt", "has no row"},
+		"a stage imports a stage":              {"desired", module + "actual", "desired must not import actual: it is a pure function"},
+		"a stage imports the service":          {"diff", module + "sync", "diff must not import sync"},
+		"a package imports its parent":         {"apply/order", module + "apply", "apply/order must not import apply: a package must not import its parent"},
+		"an exempt package imports its parent": {"diff/render", module + "diff", ""},
+		"an operation imports another":         {"apply/operation/stop", module + "apply/operation/repair", "no operation imports another"},
+		"a view imports the reconcile":         {"sync/view/notify", module + "sync/reconcile", viewReason},
+		"a view imports apply":                 {"sync/view/audit", module + "apply/controlplane", viewReason},
+		"apply reads a plan":                   {"apply", module + "diff", ""},
+		"sync joins the stages":                {"sync", module + "sync/reconcile", ""},
+		"a pattern is not a prefix":            {"cmd/quorate", module + "syncing", "cmd/quorate must not import syncing"},
+		"a package imports its grandparent":    {"sync/view/web", module + "sync", "must not import its parent"},
+		"the model uses a library":             {"topology", "golang.org/x/exp/maps", "only the standard library"},
+		"the model uses the standard library":  {"topology", "net/netip", ""},
+		"AWS types in a pure stage":            {"diff", "github.com/aws/aws-sdk-go-v2/service/ec2/types", "stay at the edges"},
+		"a second package accesses Git":        {"sync", "github.com/go-git/go-git/v5", "only sync/git/gitrepo accesses Git"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := strings.Join(violations(c.pkg, []string{c.imports}), "\n")
-			if (c.wrong == "") != (got == "") || !strings.Contains(got, c.wrong) {
-				t.Errorf("violations = %q, want %q", got, c.wrong)
+			got := strings.Join(findViolations(c.pkg, []string{c.imports}), "\n")
+			if (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
+				t.Errorf("violations = %q, want %q", got, c.want)
 			}
 		})
 	}
 }
 
-func TestEveryRowSaysWhy(t *testing.T) {
-	for name, r := range table {
-		if r.why == "" {
+func TestEveryImportRuleHasAReason(t *testing.T) {
+	for name, r := range importRules {
+		if r.reason == "" {
 			t.Errorf("the row of %s has no reason", name)
+		}
+	}
+}
+
+func TestImportRulesHaveNoUnusedEntries(t *testing.T) {
+	all := packageImports(t)
+	for pkg, rule := range importRules {
+		for _, entry := range rule.imports {
+			matchesEntry := func(path string) bool { return matchesAny([]string{entry}, strings.TrimPrefix(path, module)) }
+			if !slices.ContainsFunc(all[pkg], matchesEntry) {
+				t.Errorf("%s no longer imports %s: remove it from its row in internal/archtest/table_test.go", pkg, entry)
+			}
 		}
 	}
 }

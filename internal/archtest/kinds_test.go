@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// stages are the packages in which each kind has a file of its name; those with a table have a
-// row for it in their kinds.go, too.
+// stages are the packages that have a file named after each resource kind. If table is set, the package also has a row for
+// each kind in its kinds.go.
 var stages = []struct {
 	dir   string
 	table bool
@@ -24,10 +24,10 @@ var stages = []struct {
 	{"apply/resource", true},
 }
 
-// notOfKops are the kinds that kops has no task for.
-var notOfKops = map[string]bool{"Alarm": true, "DNSRecord": true, "ScalingPolicy": true, "ScheduledAction": true, "ZoneAssociation": true}
+// nonKopsKinds are the resource kinds that kops does not manage.
+var nonKopsKinds = map[string]bool{"Alarm": true, "DNSRecord": true, "ScalingPolicy": true, "ScheduledAction": true, "ZoneAssociation": true}
 
-func parse(t *testing.T, name string) *ast.File {
+func parseFile(t *testing.T, name string) *ast.File {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, name), nil, 0)
 	if err != nil {
@@ -36,11 +36,11 @@ func parse(t *testing.T, name string) *ast.File {
 	return file
 }
 
-// kinds are the types in topology's list of every kind.
-func kinds(t *testing.T) []string {
+// listKinds returns the type names in topology.allKinds.
+func listKinds(t *testing.T) []string {
 	t.Helper()
 	var names []string
-	for _, d := range parse(t, "topology/kind.go").Decls {
+	for _, d := range parseFile(t, "topology/kind.go").Decls {
 		list, ok := d.(*ast.GenDecl)
 		if !ok || list.Tok != token.VAR || list.Specs[0].(*ast.ValueSpec).Names[0].Name != "allKinds" {
 			continue
@@ -55,12 +55,12 @@ func kinds(t *testing.T) []string {
 		})
 	}
 	if len(names) == 0 {
-		t.Fatal("topology lists no kind")
+		t.Fatal("found no kinds in allKinds of topology/kind.go")
 	}
 	return names
 }
 
-// tableKeys are the kinds that are keys of a map literal in the file.
+// tableKeys returns the kinds that are keys of a map literal in the file.
 func tableKeys(file *ast.File) map[string]bool {
 	found := map[string]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {
@@ -77,26 +77,26 @@ func tableKeys(file *ast.File) map[string]bool {
 }
 
 func TestEveryKindHasItsFileAndItsRowInEveryStage(t *testing.T) {
-	all := kinds(t)
+	all := listKinds(t)
 	for _, stage := range stages {
 		for _, kind := range all {
 			file := stage.dir + "/" + strings.ToLower(kind) + ".go"
 			switch {
 			case stage.dir == "sim/awssim" && strings.HasPrefix(kind, "Store"):
-				file = stage.dir + "/object.go" // AWS knows them as nothing else
+				file = stage.dir + "/object.go" // to AWS, state store files are S3 objects
 			case stage.dir == "desired/terraform" && strings.HasPrefix(kind, "Store"):
-				file = stage.dir + "/storefile.go" // they are what kops writes, and no resources of AWS's
-			case stage.dir == "desired/terraform" && notOfKops[kind]:
+				file = stage.dir + "/storefile.go" // kops writes them as files, not as AWS resources
+			case stage.dir == "desired/terraform" && nonKopsKinds[kind]:
 				file = "desired/" + strings.ToLower(kind) + ".go"
 			}
 			if _, err := os.Stat(filepath.Join(root, file)); err != nil {
-				t.Errorf("the kind %s has no %s", kind, file)
+				t.Errorf("the kind %s has no file %s", kind, file)
 			}
 		}
 		if !stage.table {
 			continue
 		}
-		rows := tableKeys(parse(t, stage.dir+"/kinds.go"))
+		rows := tableKeys(parseFile(t, stage.dir+"/kinds.go"))
 		for _, kind := range all {
 			if !rows[kind] {
 				t.Errorf("the kind %s has no row in %s/kinds.go", kind, stage.dir)

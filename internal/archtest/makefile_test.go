@@ -10,13 +10,13 @@ import (
 )
 
 var (
-	testsOfMake  = regexp.MustCompile(`\^Test(?:\(([A-Za-z|]+)\)|([A-Za-z]+))`)
-	testFunction = regexp.MustCompile(`(?m)^func Test([A-Za-z0-9_]+)\(`)
+	testPatternInScript = regexp.MustCompile(`\^Test(?:\(([A-Za-z|]+)\)|([A-Za-z]+))`)
+	testFunction        = regexp.MustCompile(`(?m)^func Test([A-Za-z0-9_]+)\(`)
 )
 
-// TestTheTestsThatMakeNamesAreThere: go is content with a -run that matches nothing, and so is whoever reads "ok".
-func TestTheTestsThatMakeNamesAreThere(t *testing.T) {
-	makefile, err := os.ReadFile(filepath.Join(root, "hack/test.sh"))
+// go test reports "ok" for a -run pattern that matches nothing, so a renamed test would silently stop running.
+func TestTestsNamedInTheTestScriptExist(t *testing.T) {
+	script, err := os.ReadFile(filepath.Join(root, "hack/test.sh"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,14 +34,14 @@ func TestTheTestsThatMakeNamesAreThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	asked := testsOfMake.FindAllStringSubmatch(string(makefile), -1)
-	if len(asked) == 0 {
-		t.Fatal("hack/test.sh names no test, so this one finds nothing")
+	patterns := testPatternInScript.FindAllStringSubmatch(string(script), -1)
+	if len(patterns) == 0 {
+		t.Fatal("hack/test.sh names no test: is testPatternInScript out of date?")
 	}
-	for _, pattern := range asked {
+	for _, pattern := range patterns {
 		for name := range strings.SplitSeq(pattern[1]+pattern[2], "|") {
 			if !strings.Contains(names.String(), "^"+name) {
-				t.Errorf("hack/test.sh asks for Test%s…, and no test is called so", name)
+				t.Errorf("hack/test.sh runs Test%s…, but no test has such a name", name)
 			}
 		}
 	}

@@ -15,10 +15,10 @@ var removalCalls = strings.Fields(`
 	SetInstanceHealthInput StartInstanceRefreshInput SetDesiredCapacityInput DeleteAutoScalingGroupInput CompleteLifecycleActionInput
 	DeregisterTargetsInput DeregisterInstancesFromLoadBalancerInput Cordon Drain SetTaint`)
 
-// evictionCalls are those of client-go by which internal/kube implements its methods.
+// evictionCalls are the client-go names that internal/kube uses to cordon and drain a node.
 var evictionCalls = []string{"Evictions", "Evict", "EvictV1", "Patch", "Unschedulable"}
 
-// undrainedCallers may skip the drain, each for its reason.
+// undrainedCallers lists the only packages that may remove a node without draining it, each with its reason.
 var undrainedCallers = map[string]string{
 	"apply/operation/teardown": "no workload outlives the cluster",
 	"apply/operation/restore":  "there is no API to drain with",
@@ -27,15 +27,15 @@ var undrainedCallers = map[string]string{
 	"apply/operation/rollout":  "a control-plane group is deleted after its members have moved",
 }
 
-// findRemovals lists what a file of the package does that it may not.
+// findRemovals returns the node removal calls and fields that the file uses but its package may not.
 func findRemovals(pkg string, file *ast.File) (found []string) {
-	usesKubernetes := slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasPrefix(text(i.Path), "k8s.io/") })
+	usesKubernetes := slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasPrefix(stringLiteral(i.Path), "k8s.io/") })
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
 			name := n.Sel.Name
 			switch {
-			case selects(n, "rollout", "Drain"): // a verb
+			case isSelector(n, "rollout", "Drain"): // a constant of apply/controlplane/rollout, not a call
 			case slices.Contains(removalCalls, name) && pkg != "apply/node",
 				slices.Contains(evictionCalls, name) && usesKubernetes && pkg != "internal/kube",
 				name == "WithoutDrain" && undrainedCallers[pkg] == "":
@@ -44,7 +44,7 @@ func findRemovals(pkg string, file *ast.File) (found []string) {
 		case *ast.StarExpr:
 			return false // a pointer type, as in a type switch, makes no call
 		case *ast.CompositeLit:
-			if selects(n.Type, "autoscaling", "CreateAutoScalingGroupInput") {
+			if isSelector(n.Type, "autoscaling", "CreateAutoScalingGroupInput") {
 				return false
 			}
 		case *ast.KeyValueExpr:
@@ -68,7 +68,7 @@ func TestOnlyOnePackageRemovesNodes(t *testing.T) {
 		if strings.HasPrefix(pkg, "sim/") {
 			continue
 		}
-		for name, file := range sources(t, pkg) {
+		for name, file := range parseSources(t, pkg) {
 			if strings.HasSuffix(name, "apply/resource/scheduledaction.go") {
 				continue // it writes the user's schedule, by which AWS sets the desired capacity
 			}
@@ -79,7 +79,7 @@ func TestOnlyOnePackageRemovesNodes(t *testing.T) {
 	}
 }
 
-func TestARemovalElsewhereWouldBeFound(t *testing.T) {
+func TestNodeRemovalElsewhereIsDetected(t *testing.T) {
 	for statement, want := range map[string]bool{
 		"api.Cordon(ctx, node)":                                           true,
 		"api.Drain(ctx, node, pace)":                                      true,

@@ -13,34 +13,38 @@ import (
 	"github.com/quorate/quorate/internal/permissions"
 )
 
-// callers are the packages that call AWS. Fetching list prices is left out: any credentials will do for that.
-var callers = []string{"actual", "actual/history", "actual/inventory", "actual/vitals", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "apply/preflight"}
+// awsCallers are the packages that call AWS. hack/prices is omitted, because it does not run with Quorate's roles.
+var awsCallers = []string{"actual", "actual/history", "actual/inventory", "actual/vitals", "apply/node", "apply/resource", "sync/access", "internal/awsapi", "internal/kopsstore", "apply/preflight"}
 
-// implied are what AWS asks for besides the actions of the calls: an Auto Scaling group starts instances in the name of
-// who made it, the first one of an account, like the first load balancer, makes a role of AWS's own, and EC2 uses keys
-// for who has a volume encrypted. A write with an ACL is two actions. The first load balancer also reads the account's attributes,
-// and a network load balancer the security groups of its VPC.
-var implied = []string{
+// impliedActions are the IAM actions that AWS requires in addition to those of the calls themselves:
+//
+//   - An Auto Scaling group launches instances on behalf of its creator.
+//   - The first group and the first load balancer of an account each create a service-linked role.
+//   - The first load balancer also reads the account's attributes.
+//   - A network load balancer reads the security groups of its VPC.
+//   - EC2 uses KMS keys on behalf of the caller that requests an encrypted volume.
+//   - An S3 write with an ACL needs two actions.
+var impliedActions = []string{
 	"ec2:DescribeAccountAttributes", "ec2:GetSecurityGroupsForVpc", "ec2:RunInstances", "iam:CreateServiceLinkedRole", "iam:PassRole", "s3:PutObjectAcl",
 	"kms:CreateGrant", "kms:Decrypt", "kms:DescribeKey", "kms:GenerateDataKeyWithoutPlaintext",
 }
 
-// iamService is how IAM calls a service whose package of the SDK has another name.
+// iamService maps the name of an SDK package to IAM's name for the service, where the two differ.
 var iamService = map[string]string{"elasticloadbalancingv2": "elasticloadbalancing", "eventbridge": "events"}
 
-// iamAction is how IAM calls an action that is not named like its call.
+// iamAction maps a call to its IAM action, where the two names differ.
 var iamAction = map[string]string{
 	"s3:ListObjectsV2": "s3:ListBucket", "s3:HeadBucket": "s3:ListBucket", "s3:HeadObject": "s3:GetObject",
 	"s3:GetBucketLifecycleConfiguration": "s3:GetLifecycleConfiguration",
 }
 
-// actions are those of the calls that the files of a package make: none can be made without naming its input.
-func actions(t *testing.T, pkg string) map[string]bool {
+// calledActions returns the IAM actions of the AWS calls that a package makes. It finds the calls by their input types.
+func calledActions(t *testing.T, pkg string) map[string]bool {
 	t.Helper()
 	found := map[string]bool{}
-	for _, file := range sources(t, pkg) {
-		services := services(file)
-		for sel := range inputs(file) {
+	for _, file := range parseSources(t, pkg) {
+		services := importedServices(file)
+		for sel := range sdkInputs(file) {
 			action := services[fmt.Sprint(sel.X)] + ":" + strings.TrimSuffix(sel.Sel.Name, "Input")
 			if renamed, ok := iamAction[action]; ok {
 				action = renamed
@@ -51,15 +55,15 @@ func actions(t *testing.T, pkg string) map[string]bool {
 	return found
 }
 
-// sdk is where the SDK has its services.
-const sdk = "github.com/aws/aws-sdk-go-v2/service/"
+// sdkServicePrefix starts the import path of every service package of the AWS SDK.
+const sdkServicePrefix = "github.com/aws/aws-sdk-go-v2/service/"
 
-// services are IAM's names of the services that a file imports, by its own names for them.
-func services(file *ast.File) map[string]string {
+// importedServices maps the local name of each SDK service package that a file imports to IAM's name for the service.
+func importedServices(file *ast.File) map[string]string {
 	found := map[string]string{}
 	for _, spec := range file.Imports {
 		imported, _ := strconv.Unquote(spec.Path.Value)
-		if service, ok := strings.CutPrefix(imported, sdk); ok {
+		if service, ok := strings.CutPrefix(imported, sdkServicePrefix); ok {
 			name := path.Base(service)
 			if spec.Name != nil {
 				name = spec.Name.Name
@@ -73,8 +77,8 @@ func services(file *ast.File) map[string]string {
 	return found
 }
 
-// granted are the actions of policies.
-func granted(t *testing.T, policies func(permissions.Scope) ([]permissions.Document, error)) map[string]bool {
+// grantedActions returns the set of actions in the generated policies.
+func grantedActions(t *testing.T, policies func(permissions.Scope) ([]permissions.Document, error)) map[string]bool {
 	t.Helper()
 	documents, err := policies(permissions.Scope{Clusters: []permissions.Cluster{{}, {DiscoveryStore: "s3://public/a"}}})
 	if err != nil {
@@ -91,29 +95,29 @@ func granted(t *testing.T, policies func(permissions.Scope) ([]permissions.Docum
 	return all
 }
 
-func TestThePoliciesHaveEveryActionThatIsCalledAndNoOther(t *testing.T) {
+func TestPoliciesGrantExactlyTheCalledActions(t *testing.T) {
 	called := map[string]bool{}
-	for _, pkg := range callers {
-		maps.Copy(called, actions(t, pkg))
+	for _, pkg := range awsCallers {
+		maps.Copy(called, calledActions(t, pkg))
 	}
-	for _, action := range implied {
+	for _, action := range impliedActions {
 		called[action] = true
 	}
-	plan, apply := granted(t, permissions.Plan), granted(t, permissions.Apply)
+	plan, apply := grantedActions(t, permissions.Plan), grantedActions(t, permissions.Apply)
 	for _, action := range slices.Sorted(maps.Keys(called)) {
 		service, _, _ := strings.Cut(action, ":")
-		if !apply[action] && service != "sts" { // everybody may ask who he is
-			t.Errorf("%s is called, and internal/permissions does not grant it", action)
+		if !apply[action] && service != "sts" { // the STS calls need no grant in these policies
+			t.Errorf("%s is called, but internal/permissions does not grant it", action)
 		}
 	}
 	for _, action := range slices.Sorted(maps.Keys(apply)) {
 		if !called[action] {
-			t.Errorf("%s is granted, and nobody calls it", action)
+			t.Errorf("%s is granted, but never called", action)
 		}
 	}
 	for action := range plan {
-		if _, call, _ := strings.Cut(action, ":"); !isRead(call) {
-			t.Errorf("%s is granted to those who only look", action)
+		if _, call, _ := strings.Cut(action, ":"); !isReadOnlyCall(call) {
+			t.Errorf("%s is granted by the plan policy, which must be read-only", action)
 		}
 	}
 }

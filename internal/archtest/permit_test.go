@@ -11,8 +11,8 @@ import (
 
 func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 	called := map[string]bool{}
-	for _, pkg := range callers {
-		for action := range actions(t, pkg) {
+	for _, pkg := range awsCallers {
+		for action := range calledActions(t, pkg) {
 			_, operation, _ := strings.Cut(action, ":")
 			called[operation] = true
 			if awsapi.Classify(operation) == awsapi.Unclassified {
@@ -22,12 +22,12 @@ func TestEveryOperationThatIsCalledIsClassified(t *testing.T) {
 	}
 	for _, operation := range awsapi.HarmlessOperations() {
 		if !called[operation] {
-			t.Errorf("%s is listed as harmless, and is never called", operation)
+			t.Errorf("%s is listed as harmless, but is never called", operation)
 		}
 	}
 }
 
-// permitUsers are the only files of the product that may use each way to a permit.
+// permitUsers maps each identifier that issues or bypasses a permit to the only files of the product that may use it.
 var permitUsers = map[string][]string{
 	"awsapi.WithPermit":       {"apply/disruption/permit.go"},
 	"disruption.QuorumGate":   {"apply/controlplane/permit.go"},
@@ -39,14 +39,14 @@ var permitUsers = map[string][]string{
 	"External":                {"internal/awsapi/clients.go", "internal/awsapi/permit.go"},
 }
 
-func TestOnlyTheIssuersIssuePermits(t *testing.T) {
+func TestOnlyListedFilesIssuePermits(t *testing.T) {
 	for dir := range packageImports(t) {
 		if strings.HasPrefix(dir, "sim/") {
 			continue
 		}
-		for name, file := range sources(t, dir) {
+		for name, file := range parseSources(t, dir) {
 			name = strings.TrimPrefix(name, root+"/")
-			usesAWS := dir == "internal/awsapi" || slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasSuffix(text(i.Path), "/awsapi") })
+			usesAWS := dir == "internal/awsapi" || slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool { return strings.HasSuffix(stringLiteral(i.Path), "/awsapi") })
 			for n := range ast.Preorder(file) {
 				used := ""
 				if id, ok := n.(*ast.Ident); ok && usesAWS {

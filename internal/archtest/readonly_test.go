@@ -15,18 +15,18 @@ import (
 	"testing"
 )
 
-// isRead is how AWS names calls that change nothing.
-func isRead(call string) bool {
+// isReadOnlyCall reports whether a call changes nothing, going by AWS's naming convention.
+func isReadOnlyCall(call string) bool {
 	return slices.ContainsFunc([]string{"Describe", "Get", "Head", "List", "Lookup", "Simulate"}, func(verb string) bool {
 		return strings.HasPrefix(call, verb)
 	})
 }
 
-// writes finds what could change AWS in one file: inputs of calls that are not named like a read. That no call is made
-// without naming its input is held by [TestNoCallIsMadeWithoutNamingItsInput].
-func writes(file *ast.File) (reads int, found []string) {
-	for sel := range inputs(file) {
-		if isRead(sel.Sel.Name) {
+// findWrites returns the number of inputs of read-only calls in a file, and a description of every other input.
+// [TestNoCallIsMadeWithoutNamingItsInput] ensures that every call can be found by its input type.
+func findWrites(file *ast.File) (reads int, found []string) {
+	for sel := range sdkInputs(file) {
+		if isReadOnlyCall(sel.Sel.Name) {
 			reads++
 		} else {
 			found = append(found, fmt.Sprintf("the input %s.%s", sel.X, sel.Sel.Name))
@@ -35,10 +35,10 @@ func writes(file *ast.File) (reads int, found []string) {
 	return reads, found
 }
 
-// inputs are those of the SDK's calls that a file names.
-func inputs(file *ast.File) iter.Seq[*ast.SelectorExpr] {
+// sdkInputs yields the SDK input types that a file mentions, such as ec2.DeleteVpcInput.
+func sdkInputs(file *ast.File) iter.Seq[*ast.SelectorExpr] {
 	return func(yield func(*ast.SelectorExpr) bool) {
-		services := services(file)
+		services := importedServices(file)
 		for n := range ast.Preorder(file) {
 			sel, ok := n.(*ast.SelectorExpr)
 			if ok && strings.HasSuffix(sel.Sel.Name, "Input") && services[fmt.Sprint(sel.X)] != "" && !yield(sel) {
@@ -48,8 +48,8 @@ func inputs(file *ast.File) iter.Seq[*ast.SelectorExpr] {
 	}
 }
 
-// sources are the files of a package without its tests.
-func sources(t *testing.T, pkg string) map[string]*ast.File {
+// parseSources parses the non-test files of a package, and returns them by path. The paths start with root.
+func parseSources(t *testing.T, pkg string) map[string]*ast.File {
 	t.Helper()
 	names, err := filepath.Glob(filepath.Join(root, pkg, "*.go"))
 	if err != nil || len(names) == 0 {
@@ -58,36 +58,36 @@ func sources(t *testing.T, pkg string) map[string]*ast.File {
 	files := map[string]*ast.File{}
 	for _, name := range names {
 		if !strings.HasSuffix(name, "_test.go") {
-			files[name] = parse(t, strings.TrimPrefix(name, root+"/"))
+			files[name] = parseFile(t, strings.TrimPrefix(name, root+"/"))
 		}
 	}
 	return files
 }
 
-func TestDiscoveryCannotWrite(t *testing.T) {
+func TestPackageActualOnlyReadsAWS(t *testing.T) {
 	all := 0
 	for _, pkg := range []string{"actual", "actual/vitals", "actual/history", "actual/inventory"} {
-		for name, file := range sources(t, pkg) {
-			reads, found := writes(file)
+		for name, file := range parseSources(t, pkg) {
+			reads, found := findWrites(file)
 			all += reads
 			for _, what := range found {
-				t.Errorf("%s: %s: discovery only makes calls that start with Describe, Get, List or Lookup", filepath.Base(name), what)
+				t.Errorf("%s: %s: actual may only make calls that start with Describe, Get, Head, List, Lookup or Simulate", filepath.Base(name), what)
 			}
 		}
 	}
 	if all == 0 {
-		t.Error("actual makes no call to AWS, so its names prove nothing")
+		t.Error("found no AWS call in actual, so this test checks nothing")
 	}
 }
 
-// operations are the names of the calls of the services that the program uses: the SDK has a file for each.
-func operations(t *testing.T) map[string]bool {
+// sdkOperations returns the names of all operations of the AWS services that Quorate uses. The SDK has one file for each.
+func sdkOperations(t *testing.T) map[string]bool {
 	t.Helper()
 	used := map[string]bool{}
-	for _, pkg := range callers {
-		for _, file := range sources(t, pkg) {
+	for _, pkg := range awsCallers {
+		for _, file := range parseSources(t, pkg) {
 			for _, spec := range file.Imports {
-				if path, _ := strconv.Unquote(spec.Path.Value); strings.HasPrefix(path, sdk) && !strings.HasSuffix(path, "/types") {
+				if path, _ := strconv.Unquote(spec.Path.Value); strings.HasPrefix(path, sdkServicePrefix) && !strings.HasSuffix(path, "/types") {
 					used[path] = true
 				}
 			}
@@ -110,12 +110,12 @@ func operations(t *testing.T) map[string]bool {
 	return known
 }
 
-// nameless finds operations that a package mentions without their inputs: by calling with nil, or by handing the method on
-// to somebody who makes the input.
-func nameless(files map[string]*ast.File, operations map[string]bool) []string {
+// findCallsWithoutInput returns the operations that the files mention without their input types. That happens in a call with
+// a nil input, or if the method is handed to a function that builds the input.
+func findCallsWithoutInput(files map[string]*ast.File, operations map[string]bool) []string {
 	named, mentioned := map[string]bool{}, map[string]bool{}
 	for _, file := range files {
-		for sel := range inputs(file) {
+		for sel := range sdkInputs(file) {
 			named[strings.TrimSuffix(sel.Sel.Name, "Input")] = true
 		}
 		for n := range ast.Preorder(file) {
@@ -128,23 +128,23 @@ func nameless(files map[string]*ast.File, operations map[string]bool) []string {
 	return slices.Sorted(maps.Keys(mentioned))
 }
 
-// What the other tests of this package prove about calls, they prove by the names of inputs.
+// The other tests of this package find AWS calls by the names of their input types.
 func TestNoCallIsMadeWithoutNamingItsInput(t *testing.T) {
-	known := operations(t)
-	delete(known, "Verify") // the audit trail, which is no key of KMS's
-	for _, pkg := range callers {
-		for _, operation := range nameless(sources(t, pkg), known) {
-			t.Errorf("%s calls %s, or hands it on, and does not name its input", pkg, operation)
+	known := sdkOperations(t)
+	delete(known, "Verify") // Quorate has methods of this name, and never calls kms:Verify
+	for _, pkg := range awsCallers {
+		for _, operation := range findCallsWithoutInput(parseSources(t, pkg), known) {
+			t.Errorf("%s uses the operation %s without naming its input type, which hides the call from these tests", pkg, operation)
 		}
 	}
 }
 
-// An etcd volume holds what nothing else has.
+// An etcd volume holds data that exists nowhere else.
 func TestVolumesAreRemovedAndDetachedInOnePlaceEach(t *testing.T) {
 	places := map[string]string{"DeleteVolumeInput": "volumedeletion.go", "DetachVolumeInput": "instance.go"}
-	for _, pkg := range callers {
-		for name, file := range sources(t, pkg) {
-			for sel := range inputs(file) {
+	for _, pkg := range awsCallers {
+		for name, file := range parseSources(t, pkg) {
+			for sel := range sdkInputs(file) {
 				if place := places[sel.Sel.Name]; place != "" && (pkg != "apply/resource" || filepath.Base(name) != place) {
 					t.Errorf("%s names %s, which only apply/resource/%s may", name, sel.Sel.Name, place)
 				}
@@ -153,10 +153,9 @@ func TestVolumesAreRemovedAndDetachedInOnePlaceEach(t *testing.T) {
 	}
 }
 
-// wet finds inputs of mutating calls that would change something: those that are not written out with
-// DryRun, whose value is one that the package's own tests see on the wire. Named in a signature they do
-// nothing.
-func wet(file *ast.File) (dry int, found []string) {
+// findInputsWithoutDryRun returns the number of literals that set "DryRun: dry", and a description of every other input of a
+// mutating call. Pointer types, as in signatures, are ignored. The tests of apply/preflight check the value of dry on the wire.
+func findInputsWithoutDryRun(file *ast.File) (dry int, found []string) {
 	harmless := map[*ast.SelectorExpr]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -165,12 +164,12 @@ func wet(file *ast.File) (dry int, found []string) {
 				harmless[sel] = true
 			}
 		case *ast.CompositeLit:
-			if sel, ok := n.Type.(*ast.SelectorExpr); ok && saysDryRun(n) {
+			if sel, ok := n.Type.(*ast.SelectorExpr); ok && hasDryRun(n) {
 				harmless[sel] = true
 				dry++
 			}
 		case *ast.SelectorExpr:
-			if strings.HasSuffix(n.Sel.Name, "Input") && !isRead(n.Sel.Name) && !harmless[n] {
+			if strings.HasSuffix(n.Sel.Name, "Input") && !isReadOnlyCall(n.Sel.Name) && !harmless[n] {
 				found = append(found, fmt.Sprintf("the input %s.%s", n.X, n.Sel.Name))
 			}
 		}
@@ -179,8 +178,8 @@ func wet(file *ast.File) (dry int, found []string) {
 	return dry, found
 }
 
-// saysDryRun reports whether a literal has the field with the package's constant answer.
-func saysDryRun(lit *ast.CompositeLit) bool {
+// hasDryRun reports whether a literal contains "DryRun: dry".
+func hasDryRun(lit *ast.CompositeLit) bool {
 	return slices.ContainsFunc(lit.Elts, func(e ast.Expr) bool {
 		kv, ok := e.(*ast.KeyValueExpr)
 		if !ok {
@@ -194,19 +193,19 @@ func saysDryRun(lit *ast.CompositeLit) bool {
 
 func TestThePreflightOnlyMakesDryRuns(t *testing.T) {
 	all := 0
-	for name, file := range sources(t, "apply/preflight") {
-		dry, found := wet(file)
+	for name, file := range parseSources(t, "apply/preflight") {
+		dry, found := findInputsWithoutDryRun(file)
 		all += dry
 		for _, what := range found {
-			t.Errorf("%s: %s: the preflight writes DryRun: dry into every input of a mutating call", filepath.Base(name), what)
+			t.Errorf("%s: %s: every mutating call in apply/preflight must set DryRun: dry", filepath.Base(name), what)
 		}
 	}
 	if all == 0 {
-		t.Error("preflight makes no dry run, so its inputs prove nothing")
+		t.Error("found no dry run in apply/preflight, so this test checks nothing")
 	}
 }
 
-func TestAWetInputInThePreflightWouldBeFound(t *testing.T) {
+func TestInputWithoutDryRunIsDetected(t *testing.T) {
 	for source, want := range map[string]int{
 		"func f(*ec2.DeleteVpcInput) {}":                  0,
 		"var x = &ec2.DescribeVpcsInput{}":                0,
@@ -222,32 +221,32 @@ func TestAWetInputInThePreflightWouldBeFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, found := wet(file); len(found) != want {
+		if _, found := findInputsWithoutDryRun(file); len(found) != want {
 			t.Errorf("%s: found %q", source, found)
 		}
 	}
 }
 
-func TestAWriteInDiscoveryWouldBeFound(t *testing.T) {
+func TestWriteInPackageActualIsDetected(t *testing.T) {
 	const reader = `package actual
 import "github.com/aws/aws-sdk-go-v2/service/ec2"
 func f(c *ec2.Client) { c.DescribeSubnets(nil, &ec2.DescribeSubnetsInput{}) }
 `
 	operations := map[string]bool{"DescribeSubnets": true, "DeleteVpc": true}
 	for name, c := range map[string]struct{ source, want string }{
-		"a reader":                    {reader, ""},
-		"a call that deletes":         {reader + "func g(c *ec2.Client) { c.DeleteVpc(nil, &ec2.DeleteVpcInput{}) }", "the input ec2.DeleteVpcInput"},
-		"a call with nothing":         {reader + "func g(c *ec2.Client) { c.DeleteVpc(nil, nil) }", "DeleteVpc"},
-		"a call that others carry on": {reader + "func g(c *ec2.Client) { call(c.DeleteVpc) }", "DeleteVpc"},
-		"a method of the type":        {reader + "var g = (*ec2.Client).DeleteVpc", "DeleteVpc"},
+		"a reader":                {reader, ""},
+		"a call that deletes":     {reader + "func g(c *ec2.Client) { c.DeleteVpc(nil, &ec2.DeleteVpcInput{}) }", "the input ec2.DeleteVpcInput"},
+		"a call with a nil input": {reader + "func g(c *ec2.Client) { c.DeleteVpc(nil, nil) }", "DeleteVpc"},
+		"a method value":          {reader + "func g(c *ec2.Client) { call(c.DeleteVpc) }", "DeleteVpc"},
+		"a method expression":     {reader + "var g = (*ec2.Client).DeleteVpc", "DeleteVpc"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file, err := parser.ParseFile(token.NewFileSet(), "x.go", c.source, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
-			reads, found := writes(file)
-			got := strings.Join(append(found, nameless(map[string]*ast.File{"x.go": file}, operations)...), "\n")
+			reads, found := findWrites(file)
+			got := strings.Join(append(found, findCallsWithoutInput(map[string]*ast.File{"x.go": file}, operations)...), "\n")
 			if reads != 1 || (c.want == "") != (got == "") || !strings.Contains(got, c.want) {
 				t.Errorf("%d reads, found %q; want %q", reads, got, c.want)
 			}

@@ -8,9 +8,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// TestWhatBothProgramsUseIsCompiledOnce holds the versions of shared modules equal: one that differs makes the compiler
-// do Kubernetes' client a second time, which is minutes of somebody's first build.
-func TestWhatBothProgramsUseIsCompiledOnce(t *testing.T) {
+// If the version of a shared module differs, the Kubernetes client is compiled twice, which adds minutes to a first build.
+func TestQuorateAndKopsShareDependencyVersions(t *testing.T) {
 	service := versionsIn(t, filepath.Join(root, "go.mod"))
 	for module, version := range versionsIn(t, filepath.Join(root, "hack/tools/kops/go.mod")) {
 		if other, shared := service[module]; shared && other != version {
@@ -19,7 +18,7 @@ func TestWhatBothProgramsUseIsCompiledOnce(t *testing.T) {
 	}
 }
 
-// The product runs the user's kops. Linking one version of it is what tied Quorate to that version.
+// Quorate runs the user's kops binary. Linking kops would tie Quorate to one version of it.
 func TestTheProductDoesNotRequireKops(t *testing.T) {
 	if version, found := versionsIn(t, filepath.Join(root, "go.mod"))["k8s.io/kops"]; found {
 		t.Errorf("go.mod requires kops %s", version)

@@ -24,7 +24,7 @@ var wordExceptions = []struct{ path, text *regexp.Regexp }{
 	// Ordinary English, and the field's own expressions.
 	{anyPath, regexp.MustCompile(`\blooks? (like|up)\b|(tests?|checks?) (that )?pass(es)?\b|virtual machine|standing by`)},
 	{anyPath, regexp.MustCompile(`\bback (within|after)\b`)}, // rejected only as a name
-	// A lease is held. Variables that have one are named so.
+	// "Held" is the standard term for a lease, also in variable names.
 	{anyPath, regexp.MustCompile(`lease (is|that was) (not )?held|held the lease|ErrHeld|HeldError|LeaseHeld`)},
 	{regexp.MustCompile(`^sync/(access/|leader/|reconcile/lease/|[a-z]+\.go$)`), regexp.MustCompile(`\bheld\b`)},
 	// Keys of what Quorate has stored in its state folder, in leases and beside the state store.
@@ -41,13 +41,13 @@ var (
 	linted    = regexp.MustCompile(`\.(go|md|html|css|js|mts|json|ya?ml|tpl|txt|service)$`)
 )
 
-func TestTheProductUsesTheWordsOfItsField(t *testing.T) {
+func TestNoAvoidedWordIsUsed(t *testing.T) {
 	for _, finding := range lintWords(t, os.DirFS("../..")) {
 		t.Error(finding)
 	}
 }
 
-func TestTheLintFindsAPlantedWord(t *testing.T) {
+func TestAvoidedWordsAreDetected(t *testing.T) {
 	const table = "## Words to avoid\n| `gizmo`, `held`, `is back`, `back-after`, `emptying`, `machine` | this |\n"
 	for _, c := range []struct{ name, path, text, want string }{
 		{"a string of one word", "apply/a.go", "package a\nvar s = \"gizmo\"", `apply/a.go:2: "gizmo"`},
@@ -93,10 +93,10 @@ func lintWords(t *testing.T, root fs.FS) (findings []string) {
 		}
 		data, err := fs.ReadFile(root, path)
 		for i, line := range strings.Split(path+"\n"+string(data), "\n") {
-			if firstOf(avoid, line) == "" {
+			if firstAvoidedWord(avoid, line) == "" {
 				continue // regular expressions are too slow for every line
 			}
-			if word := firstOf(avoid, withoutExceptions(path, line)); word != "" {
+			if word := firstAvoidedWord(avoid, withoutExceptions(path, line)); word != "" {
 				findings = append(findings, fmt.Sprintf("%s:%d: %q: write %s", path, i, word, avoid[word]))
 			}
 		}
@@ -139,7 +139,8 @@ func withoutExceptions(path, line string) string {
 	return line
 }
 
-func firstOf(avoid map[string]string, line string) string {
+// firstAvoidedWord returns the first word or pair of words of the line that is a key of avoid, or "".
+func firstAvoidedWord(avoid map[string]string, line string) string {
 	previous := ""
 	for word := range strings.FieldsSeq(lowerWords(line)) {
 		if avoid[word] != "" {

@@ -19,7 +19,7 @@ import (
 func TestEveryRequestIsHeardOfWithWhetherItWasThrottled(t *testing.T) {
 	s := open(t, anything)
 	var heard []awsapi.RequestOutcome
-	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxBackoff: time.Millisecond, OnAnswer: func(a awsapi.RequestOutcome) { heard = append(heard, a) }})
+	clients, err := awsapi.Load(t.Context(), awsapi.Options{Region: "us-east-1", Guard: anything, External: true, MaxBackoff: time.Millisecond, OnResponse: func(a awsapi.RequestOutcome) { heard = append(heard, a) }})
 	if err != nil {
 		t.Fatal(err)
 	}

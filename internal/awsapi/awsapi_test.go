@@ -114,7 +114,7 @@ func TestNoCallOutlivesTheRightToMakeIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var calls awsapi.Calls
 			clients, err := awsapi.Load(t.Context(), awsapi.Options{
-				Region: "us-east-1", Guard: anything, External: true, Calls: &calls, Until: func() time.Time { return time.Now().Add(c.left) },
+				Region: "us-east-1", Guard: anything, External: true, Calls: &calls, LeaseDeadline: func() time.Time { return time.Now().Add(c.left) },
 				HTTP: &http.Client{Transport: slowly(c.want != "")},
 			})
 			if err != nil {

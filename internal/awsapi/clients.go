@@ -46,13 +46,13 @@ type Options struct {
 	// Guard is called before every mutating call, and an error stops the call. A nil Guard rejects every mutating call, so that
 	// a planner cannot change anything by mistake. Dry runs change nothing and skip the guard.
 	Guard Guard
-	// Until, if set, returns when the lease expires unless it is renewed. After that time no mutating request or retry is sent,
-	// and one in flight is canceled.
-	Until func() time.Time
+	// LeaseDeadline, if set, returns when the lease expires unless it is renewed. After that time no mutating request or retry is
+	// sent, and one in flight is canceled.
+	LeaseDeadline func() time.Time
 	// Calls, if set, counts the requests.
 	Calls *Calls
-	// OnAnswer, if set, is called after every request, possibly from many goroutines at once.
-	OnAnswer func(RequestOutcome)
+	// OnResponse, if set, is called after every request, possibly from many goroutines at once.
+	OnResponse func(RequestOutcome)
 	// MaxAttempts and MaxBackoff bound the retries of one call. Zero means 6
 	// attempts and 20 s, which rides out the usual throttling of a minute.
 	MaxAttempts int

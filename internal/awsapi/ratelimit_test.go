@@ -83,7 +83,7 @@ func TestTheLimitFallsWhenOthersUseTheQuotaAndRecovers(t *testing.T) {
 		o.MaxAttempts = 300 // the SDK's backoff is random, so one call may get many of the throttled responses; their total counts
 		var mu sync.Mutex
 		lowest, last := 5.0, 0.0
-		o.OnAnswer = func(a RequestOutcome) {
+		o.OnResponse = func(a RequestOutcome) {
 			mu.Lock()
 			defer mu.Unlock()
 			lowest, last = min(lowest, a.Limits[0].PerSecond), a.Limits[0].PerSecond

@@ -117,8 +117,8 @@ func (o Options) sendAttempt(ctx context.Context, operation string, in middlewar
 	recordRequest(ctx, operation, metadata, err)
 	result.Throttled = err != nil && IsThrottled(err)
 	result.Limits = rateTicket.finish(result.Throttled)
-	if o.OnAnswer != nil {
-		o.OnAnswer(result)
+	if o.OnResponse != nil {
+		o.OnResponse(result)
 	}
 	switch {
 	case err == nil:
@@ -146,13 +146,13 @@ func (o Options) checkLeaseAndPermit(ctx context.Context, operation string, para
 // errLeaseExpired is the cause of cancellation for a mutating request that outlasts the lease.
 var errLeaseExpired = errors.New("the lease under which it was sent ends")
 
-// withLeaseDeadline returns a context that ends when the lease does ([Options.Until]), or an error if the lease has expired
+// withLeaseDeadline returns a context that ends when the lease does ([Options.LeaseDeadline]), or an error if the lease has expired
 // already. Reads get no deadline.
 func (o Options) withLeaseDeadline(ctx context.Context, operation string) (context.Context, context.CancelFunc, error) {
-	if o.Until == nil || !IsMutating(operation) {
+	if o.LeaseDeadline == nil || !IsMutating(operation) {
 		return ctx, func() {}, nil
 	}
-	until := o.Until()
+	until := o.LeaseDeadline()
 	if !time.Now().Before(until) {
 		return nil, nil, noRetryError{errors.New(operation + " was not sent: the lease could not be renewed in time")}
 	}
@@ -160,7 +160,7 @@ func (o Options) withLeaseDeadline(ctx context.Context, operation string) (conte
 	return ctx, cancel, nil
 }
 
-// An RequestOutcome describes the outcome of one request. Each retry is a separate request.
+// A RequestOutcome describes the outcome of one request. Each retry is a separate request.
 type RequestOutcome struct {
 	// Service is the SDK's service ID, such as "EC2", "Auto Scaling" or "Elastic Load Balancing v2".
 	Service   string

@@ -37,8 +37,8 @@ const (
 // A Scope is one cluster, with the confirmation IDs that the user has supplied for it.
 type Scope struct {
 	// Cluster identifies the cluster uniquely, by its name, region and state store.
-	Cluster string
-	Given   []string
+	Cluster         string
+	ConfirmationIDs []string
 }
 
 // A Request is one action that needs a confirmation.
@@ -79,7 +79,7 @@ func TimeOf(id string) (at time.Time, found bool) {
 }
 
 func (s Scope) newRequest(action Action, effect, id string) Request {
-	return Request{Action: action, ID: id, Value: id, Effect: effect, Confirmed: slices.Contains(s.Given, id)}
+	return Request{Action: action, ID: id, Value: id, Effect: effect, Confirmed: slices.Contains(s.ConfirmationIDs, id)}
 }
 
 // computeID returns "ACTION-HASH", where the hash covers the cluster, the action and the facts.

@@ -45,7 +45,7 @@ func TestTheTimeOfAnIDCannotBeEdited(t *testing.T) {
 
 func TestAnIDIsUsedUpWhenItsItemsHaveLeftThePlan(t *testing.T) {
 	record := Record{Serial: 1}
-	scope := Scope{Given: []string{NewLedger(Scope{}, record).RequestOnce(GiveUpLost, "", "a", "b").ID}}
+	scope := Scope{ConfirmationIDs: []string{NewLedger(Scope{}, record).RequestOnce(GiveUpLost, "", "a", "b").ID}}
 	for _, plan := range []struct {
 		name      string
 		items     []string
@@ -69,7 +69,7 @@ func TestAnIDIsUsedUpWhenItsItemsHaveLeftThePlan(t *testing.T) {
 
 func TestTheLineToPasteKeepsTheIDsThatAreStillNeeded(t *testing.T) {
 	needed := Scope{}.Request(Retry, "").ID
-	ledger := NewLedger(Scope{Given: []string{"stale", needed}}, Record{})
+	ledger := NewLedger(Scope{ConfirmationIDs: []string{"stale", needed}}, Record{})
 	ledger.Add(ledger.Request(Retry, ""))
 	next := ledger.Add(ledger.Request(CorrectDrift, ""))
 	if want := "quorate.dev/confirm: " + next.ID + "," + needed; next.Line() != want {

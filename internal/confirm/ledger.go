@@ -98,7 +98,7 @@ func (l *Ledger) Unused() []string {
 	if l == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(l.Given), func(id string) bool {
+	return slices.DeleteFunc(slices.Clone(l.ConfirmationIDs), func(id string) bool {
 		return slices.ContainsFunc(l.requests, func(r Request) bool { return r.ID == id })
 	})
 }

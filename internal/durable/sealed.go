@@ -10,7 +10,7 @@ import (
 	"io"
 )
 
-// A EncryptedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
+// An EncryptedCache caches immutable data that may be confidential. Each entry is compressed, and encrypted with a secret derived
 // from its cache key. A key must therefore include something that only an authorized reader gets from AWS, such as an ETag. The
 // zero value caches nothing.
 type EncryptedCache struct {

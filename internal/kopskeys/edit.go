@@ -34,7 +34,7 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 	if err != nil {
 		return err
 	}
-	folder, err := stores.Unguarded(ctx, url)
+	folder, err := stores.OpenUnrestricted(ctx, url)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func PutSecret(ctx context.Context, stores *kopsstore.Buckets, url, name string,
 // Writes are conditional on the ETag, so edit's checks hold for what is written. If another writer has changed a keyset
 // meanwhile, Rotate leaves that keyset alone and stops with an error.
 func Rotate(ctx context.Context, stores *kopsstore.Buckets, url, only string, edit func(map[string]string) (map[string]string, error)) (written []string, err error) {
-	folder, err := stores.Unguarded(ctx, url)
+	folder, err := stores.OpenUnrestricted(ctx, url)
 	if err != nil {
 		return nil, err
 	}

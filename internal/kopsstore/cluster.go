@@ -22,8 +22,8 @@ type Cluster struct {
 	// Files are the manifests: first the Cluster, then additional objects, instance groups and SSH keys in the order of their
 	// keys.
 	Files []File
-	// Untaken lists the top-level files and folders whose content is not, or not entirely, in Files.
-	Untaken []string
+	// Omitted lists the top-level files and folders whose content is not, or not entirely, in Files.
+	Omitted []string
 	// KopsVersion is the version of kops that last updated the cluster. It is empty if kops never has.
 	KopsVersion string
 }
@@ -54,8 +54,8 @@ func Read(ctx context.Context, s Store, name string) (Cluster, error) {
 		rest := strings.TrimPrefix(key, name+"/")
 		top, below, _ := strings.Cut(rest, "/")
 		if !isUserDocument(rest) {
-			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(c.Untaken, top) {
-				c.Untaken = append(c.Untaken, top)
+			if top != "cluster.spec" && top != "cluster-completed.spec" && !slices.Contains(c.Omitted, top) {
+				c.Omitted = append(c.Omitted, top)
 			}
 			continue
 		}

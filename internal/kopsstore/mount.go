@@ -16,26 +16,26 @@ type Opener interface {
 // subfolders of the cluster's folder. Any other URL is opened unchanged.
 type Mounts struct {
 	Stores Opener
-	// Base is the URL of the cluster's folder. Elsewhere maps the name of each relocated subfolder, such as "pki", to its URL.
-	Base      string
-	Elsewhere map[string]string
+	// Base is the URL of the cluster's folder. CustomStores maps the name of each relocated subfolder, such as "pki", to its URL.
+	Base         string
+	CustomStores map[string]string
 }
 
 // Open returns the store at a URL. The store refuses to read secrets, including those in the mounted folders.
 func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 	home, err := m.Stores.Open(ctx, url)
-	if err != nil || url != m.Base || len(m.Elsewhere) == 0 {
+	if err != nil || url != m.Base || len(m.CustomStores) == 0 {
 		return home, err
 	}
 	all := mountedStore{unguardedStore(home), map[string]Store{}}
-	for name, url := range m.Elsewhere {
+	for name, url := range m.CustomStores {
 		store, err := m.Stores.Open(ctx, url)
 		if err != nil {
 			return nil, err
 		}
 		all.folders[name] = unguardedStore(store)
 	}
-	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.Elsewhere)}, nil // a distinct URL, because snapshots must not share its listings with the plain folder
+	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil // a distinct URL, because snapshots must not share its listings with the plain folder
 }
 
 // mountedStore is a store with other stores mounted at some of its top-level folders. List ignores the mounts.

@@ -38,11 +38,11 @@ const AnyETag = "*"
 // Notes opens the .quorate folder beside a cluster's folder, which is given as an s3:// URL. Writes succeed only if the AWS
 // clients may write.
 func (b *Buckets) Notes(ctx context.Context, cluster string) (Notes, error) {
-	return b.Unguarded(ctx, topology.ParentFolder(cluster)+"/.quorate")
+	return b.OpenUnrestricted(ctx, topology.ParentFolder(cluster)+"/.quorate")
 }
 
-// Unguarded opens an S3 folder for reading and writing any object in it, including private keys and secrets.
-func (b *Buckets) Unguarded(ctx context.Context, url string) (Notes, error) {
+// OpenUnrestricted opens an S3 folder for reading and writing any object in it, including private keys and secrets.
+func (b *Buckets) OpenUnrestricted(ctx context.Context, url string) (Notes, error) {
 	rest, isS3 := strings.CutPrefix(url, "s3://")
 	if !isS3 {
 		return nil, fmt.Errorf("%s is no folder of a bucket, and nothing is written elsewhere", url)

@@ -47,7 +47,7 @@ func TestANoteIsWrittenOnlyByAWriterThatKnowsWhatIsThere(t *testing.T) {
 		}
 		put("third", kopsstore.AnyETag)
 		listed, err := notes.List(t.Context(), "a.example.com/")
-		if d := cmp.Diff([]kopsstore.Object{{Key: "a.example.com/lease.json", Digest: "dd5c8bf51558ffcbe5007071908e9524", Size: 5}}, listed, cmpopts.IgnoreFields(kopsstore.Object{}, "Changed")); d != "" || err != nil {
+		if d := cmp.Diff([]kopsstore.Object{{Key: "a.example.com/lease.json", Digest: "dd5c8bf51558ffcbe5007071908e9524", Size: 5}}, listed, cmpopts.IgnoreFields(kopsstore.Object{}, "LastModified")); d != "" || err != nil {
 			t.Errorf("%s: %v\n%s", url, err, d)
 		}
 		for range 2 {

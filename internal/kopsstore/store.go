@@ -1,8 +1,8 @@
 // Package kopsstore reads kops state stores, and stores Quorate's own documents beside the clusters in them.
 //
 // Start with [Buckets.Open], then [Read] (cluster.go). The stores of this package list objects that hold keys, secrets, tokens
-// or etcd data, but refuse to read them. The exceptions are [ReadPrivateKeyset] and [Buckets.Unguarded], whose only caller is
-// internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
+// or etcd data, but refuse to read them. The exceptions are [ReadPrivateKeyset] and [Buckets.OpenUnrestricted], whose only
+// caller is internal/kopskeys, and [OpenBackup], whose only caller is internal/etcdbackup.
 package kopsstore
 
 import (
@@ -50,8 +50,8 @@ type Object struct {
 	// Digest is the S3 ETag without quotes. That is usually the content's MD5 in hexadecimal, but may be any text. It is empty
 	// in a local store.
 	Digest string
-	// Changed is the time of the last write. It is zero in a local store.
-	Changed time.Time
+	// LastModified is the time of the last write. It is zero in a local store.
+	LastModified time.Time
 	// Size is in bytes. It is set by Objects, but not by Stat.
 	Size int64
 }
@@ -297,7 +297,7 @@ func (b bucket) Stat(ctx context.Context, key string) (Object, error) {
 	if err != nil {
 		return Object{}, b.wrapError("list", key, wrapNotExist(err))
 	}
-	return Object{Key: key, Digest: strings.Trim(aws.ToString(out.ETag), `"`), Changed: aws.ToTime(out.LastModified)}, nil
+	return Object{Key: key, Digest: strings.Trim(aws.ToString(out.ETag), `"`), LastModified: aws.ToTime(out.LastModified)}, nil
 }
 
 // wrapNotExist makes S3's errors for a missing object match [fs.ErrNotExist]. A HEAD response has no body, so its code is

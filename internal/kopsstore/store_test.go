@@ -111,7 +111,7 @@ func TestAStoreGivesManifestsAsTheyWereWritten(t *testing.T) {
 		if diff := cmp.Diff(want, texts); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", url, diff)
 		}
-		if diff := cmp.Diff([]string{"pki", "secrets"}, got.Untaken); diff != "" {
+		if diff := cmp.Diff([]string{"pki", "secrets"}, got.Omitted); diff != "" {
 			t.Errorf("not taken (-want +got):\n%s", diff)
 		}
 	}
@@ -184,7 +184,7 @@ func (memory) Stat(context.Context, string) (kopsstore.Object, error) {
 func TestKeysElsewhereAreAtTheirUsualPathsAndAsClosed(t *testing.T) {
 	bucket, _ := inBucket(t)
 	base := bucket + "b.example.com"
-	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnly), Base: base, Elsewhere: map[string]string{"pki": bucket + "a.example.com/pki"}}
+	stores := kopsstore.Mounts{Stores: kopsstore.NewBuckets("eu-west-1", readOnly), Base: base, CustomStores: map[string]string{"pki": bucket + "a.example.com/pki"}}
 	store, err := stores.Open(t.Context(), base)
 	if err != nil {
 		t.Fatal(err)

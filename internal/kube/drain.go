@@ -22,28 +22,28 @@ import (
 
 // Progress describes what a drain is still waiting for.
 type Progress struct {
-	// Leaving lists the terminating pods, as NAMESPACE/NAME.
-	Leaving []string
+	// Terminating lists the terminating pods, as NAMESPACE/NAME.
+	Terminating []string
 	// Blocked lists the pods that cannot be evicted now.
 	Blocked []BlockedPod
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
 	// Overdue is set by the caller once the drain has outlasted its limit.
 	Overdue bool
-	// Endless is set if a blocked pod can never be evicted, and the drain is never forced.
-	Endless bool
+	// BlockedForever is set if a blocked pod can never be evicted, and the drain is never forced.
+	BlockedForever bool
 }
 
 // WaitCondition returns the condition that describes what the drain of an instance waits for. If the drain is overdue or endless, the
 // condition includes a remedy for an operator.
 func (p Progress) WaitCondition(instance, zone string) condition.Condition {
 	if p.Overdue {
-		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy())
+		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy())
 	}
-	if p.Endless {
-		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", p.remedy()).WithActor(condition.Operator)
+	if p.BlockedForever {
+		return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy()).WithActor(condition.Operator)
 	}
-	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Sentence(), "remedy", "")
+	return condition.Of(condition.InstanceDraining, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", "")
 }
 
 // remedy returns what an operator can do to unblock the drain, or "" if nothing is left.
@@ -55,12 +55,12 @@ func (p Progress) remedy() string {
 	switch {
 	case p.Balancer != "":
 		return "shorten the deregistration delay of " + p.Balancer
-	case p.Endless && len(p.Blocked) > 0:
+	case p.BlockedForever && len(p.Blocked) > 0:
 		return "give its workload more replicas, a laxer budget or a controller; to free only this node, run " + deletePod(p.Blocked[0].Pod)
 	case len(p.Blocked) > 0:
 		return "make the pod evictable, or run " + deletePod(p.Blocked[0].Pod)
-	case len(p.Leaving) > 0:
-		return "remove the pod's finalizers, if any, and run " + deletePod(p.Leaving[0]) + " --force"
+	case len(p.Terminating) > 0:
+		return "remove the pod's finalizers, if any, and run " + deletePod(p.Terminating[0]) + " --force"
 	}
 	return ""
 }
@@ -84,19 +84,19 @@ type DrainOptions struct {
 const forceGrace = time.Minute
 
 // IsDrained reports whether the drain is complete: no pod is left to evict, and no load balancer is draining connections.
-func (p Progress) IsDrained() bool { return len(p.Leaving)+len(p.Blocked) == 0 && p.Balancer == "" }
+func (p Progress) IsDrained() bool { return len(p.Terminating)+len(p.Blocked) == 0 && p.Balancer == "" }
 
-// Sentence describes what the drain waits for. It returns "" if the drain is complete.
-func (p Progress) Sentence() string {
+// Describe describes what the drain waits for. It returns "" if the drain is complete.
+func (p Progress) Describe() string {
 	switch {
 	case p.Balancer != "":
 		return "connections from " + p.Balancer + " are draining"
 	case len(p.Blocked) > 0:
 		return printable.JoinFirst(p.Blocked, 1, "; ")
-	case len(p.Leaving) > 1:
-		return "pod " + printable.JoinFirst(p.Leaving, 1, ", ") + " are ending"
-	case len(p.Leaving) == 1:
-		return "pod " + p.Leaving[0] + " is ending"
+	case len(p.Terminating) > 1:
+		return "pod " + printable.JoinFirst(p.Terminating, 1, ", ") + " are ending"
+	case len(p.Terminating) == 1:
+		return "pod " + p.Terminating[0] + " is ending"
 	}
 	return ""
 }
@@ -147,7 +147,7 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 			continue
 		}
 		if pod.DeletionTimestamp != nil {
-			progress.Leaving = append(progress.Leaving, namespacedName(pod))
+			progress.Terminating = append(progress.Terminating, namespacedName(pod))
 			continue
 		}
 		var blocked *BlockedPod
@@ -163,11 +163,11 @@ func (c Cluster) Drain(ctx context.Context, node Node, options DrainOptions) (Pr
 			progress.Blocked = append(progress.Blocked, *blocked)
 			refused = append(refused, pod)
 		default:
-			progress.Leaving = append(progress.Leaving, namespacedName(pod))
+			progress.Terminating = append(progress.Terminating, namespacedName(pod))
 		}
 	}
-	progress.Endless = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
-	slices.Sort(progress.Leaving)
+	progress.BlockedForever = options.ForceAfter == 0 && c.canNeverEvict(ctx, refused, options)
+	slices.Sort(progress.Terminating)
 	slices.SortFunc(progress.Blocked, func(a, b BlockedPod) int { return strings.Compare(a.Pod, b.Pod) })
 	return progress, nil
 }
@@ -295,24 +295,24 @@ func (c Cluster) cordon(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// SetAside uncordons a node that could not be drained, and annotates it so that its drain is retried after the other nodes.
-func (c Cluster) SetAside(ctx context.Context, node Node) error {
+// PostponeDrain uncordons a node that could not be drained, and annotates it so that its drain is retried after the other nodes.
+func (c Cluster) PostponeDrain(ctx context.Context, node Node) error {
 	return c.uncordon(ctx, node, c.now().UTC().Format(time.RFC3339))
 }
 
-// Release undoes the cordon of [Cluster.Drain] on a node that stays in the cluster. It keeps a cordon that existed before the
+// Uncordon undoes the cordon of [Cluster.Drain] on a node that stays in the cluster. It keeps a cordon that existed before the
 // drain.
-func (c Cluster) Release(ctx context.Context, node Node) error {
-	if node.Draining.IsZero() && !node.SetAside {
+func (c Cluster) Uncordon(ctx context.Context, node Node) error {
+	if node.Draining.IsZero() && !node.DrainPostponed {
 		return nil // a cordon that Quorate did not set stays
 	}
 	return c.uncordon(ctx, node, nil)
 }
 
-// uncordon removes the drain's marks from the node, except those that it had before the drain. setAside is the new value of
-// setAsideAnnotation, or nil to remove it.
-func (c Cluster) uncordon(ctx context.Context, node Node, setAside any) error {
-	annotations := map[string]any{drainingSinceAnnotation: nil, priorCordonAnnotation: nil, drainingPodsAnnotation: nil, setAsideAnnotation: setAside}
+// uncordon removes the drain's marks from the node, except those that it had before the drain. postponed is the new value of
+// drainPostponedAnnotation, or nil to remove it.
+func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
+	annotations := map[string]any{drainingSinceAnnotation: nil, priorCordonAnnotation: nil, drainingPodsAnnotation: nil, drainPostponedAnnotation: postponed}
 	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {
 		annotations[scaleDownDisabledAnnotation] = nil
 	}
@@ -342,7 +342,7 @@ func (c Cluster) patchNode(ctx context.Context, node Node, annotations map[strin
 	})
 }
 
-// evictPod evicts one pod, or deletes it if eviction is disabled. It returns a non-nil Blocked if the pod cannot be evicted
+// evictPod evicts one pod, or deletes it if eviction is disabled. It returns a non-nil BlockedPod if the pod cannot be evicted
 // now.
 func (c Cluster) evictPod(ctx context.Context, pod corev1.Pod, options DrainOptions) (*BlockedPod, error) {
 	name := namespacedName(pod)

@@ -118,7 +118,7 @@ func TestAForcedDrainDeletesAPodWithoutAController(t *testing.T) {
 	progress := drainTwice(t, kube.DrainOptions{ForceAfter: time.Hour}, true, func(pod *corev1.Pod, now *time.Time) {
 		pod.OwnerReferences, *now = nil, now.Add(time.Hour)
 	})
-	if len(progress.Blocked) > 0 || len(progress.Leaving) != 1 {
+	if len(progress.Blocked) > 0 || len(progress.Terminating) != 1 {
 		t.Errorf("%+v", progress)
 	}
 }

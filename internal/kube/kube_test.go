@@ -108,7 +108,7 @@ func (s *scene) pod(name string, owned bool) {
 	})
 }
 
-func (s *scene) rehearse(nodes ...kube.Node) []kube.Obstacle {
+func (s *scene) rehearse(nodes ...kube.Node) []kube.DrainBlocker {
 	s.Helper()
 	found, err := s.cluster.DryRunDrain(s.Context(), []kube.NodeGroup{{Nodes: nodes}})
 	s.must(err)
@@ -190,7 +190,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	}
 	pod := s.namespace + "/" + s.podsOn(letter)[0]
 	obstacles := s.rehearse(s.node("a"), s.node("b"))
-	want := []kube.Obstacle{{Budget: s.namespace + "/db", Pods: []string{pod}, Never: true,
+	want := []kube.DrainBlocker{{Budget: s.namespace + "/db", Pods: []string{pod}, Permanent: true,
 		Reason: "it wants 1 of 1 pods healthy at all times, so none can ever be evicted; run more pods or allow one to be unavailable"}}
 	if d := cmp.Diff(want, obstacles); d != "" {
 		t.Error(d)
@@ -208,7 +208,7 @@ func budgetIsNamed(t *testing.T, k8s *kubetest.ControlPlane) {
 	if d := cmp.Diff(kube.BlockedPod{Pod: pod, Owner: "Deployment/db", Reason: "The disruption budget db needs 1 healthy pods and has 1 currently"}, progress.Blocked[0]); d != "" {
 		t.Error(d)
 	}
-	if text := progress.Sentence(); !strings.Contains(text, "of Deployment/db") {
+	if text := progress.Describe(); !strings.Contains(text, "of Deployment/db") {
 		t.Errorf("the sentence does not name the owner: %s", text)
 	}
 }
@@ -284,12 +284,12 @@ func staticPods(t *testing.T, k8s *kubetest.ControlPlane) {
 func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	s := newScene(t, k8s, 2)
 	s.emptyAll("a", kube.DrainOptions{})
-	s.must(s.cluster.SetAside(t.Context(), s.node("a")))
-	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || !n.SetAside {
+	s.must(s.cluster.PostponeDrain(t.Context(), s.node("a")))
+	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || !n.DrainPostponed {
 		t.Errorf("node a was set aside and is %+v", n)
 	}
-	s.must(s.cluster.Release(t.Context(), s.node("a")))
-	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || n.SetAside {
+	s.must(s.cluster.Uncordon(t.Context(), s.node("a")))
+	if n := s.node("a"); !n.Schedulable || !n.Draining.IsZero() || n.DrainPostponed {
 		t.Errorf("node a is %+v", n)
 	}
 	b, err := k8s.Client.CoreV1().Nodes().Get(t.Context(), s.namespace+"-b", metav1.GetOptions{})
@@ -297,7 +297,7 @@ func release(t *testing.T, k8s *kubetest.ControlPlane) {
 	b.Spec.Unschedulable = true
 	_, err = k8s.Client.CoreV1().Nodes().Update(t.Context(), b, metav1.UpdateOptions{})
 	s.must(err)
-	s.must(s.cluster.Release(t.Context(), s.node("b")))
+	s.must(s.cluster.Uncordon(t.Context(), s.node("b")))
 	if s.node("b").Schedulable {
 		t.Error("a node that somebody else cordoned was given back")
 	}
@@ -313,8 +313,8 @@ func leaseLost(t *testing.T, k8s *kubetest.ControlPlane) {
 		}
 		return lost
 	}, func() time.Time { return time.Now().Add(time.Hour) })
-	if progress, err := guarded.Drain(t.Context(), s.node("a"), kube.DrainOptions{}); !errors.Is(err, lost) || len(progress.Leaving) > 0 {
-		t.Errorf("%v, and these pods leave: %v", err, progress.Leaving)
+	if progress, err := guarded.Drain(t.Context(), s.node("a"), kube.DrainOptions{}); !errors.Is(err, lost) || len(progress.Terminating) > 0 {
+		t.Errorf("%v, and these pods leave: %v", err, progress.Terminating)
 	}
 }
 
@@ -328,7 +328,7 @@ func twoBudgets(t *testing.T, k8s *kubetest.ControlPlane) {
 	_, err := k8s.Client.PolicyV1().PodDisruptionBudgets(s.namespace).Create(t.Context(), second, metav1.CreateOptions{})
 	s.must(err)
 	obstacles := s.rehearse(s.node("a"))
-	if len(obstacles) != 2 || !obstacles[0].Never || !strings.Contains(obstacles[0].Reason, "several budgets") {
+	if len(obstacles) != 2 || !obstacles[0].Permanent || !strings.Contains(obstacles[0].Reason, "several budgets") {
 		t.Errorf("obstacles: %v", obstacles)
 	}
 	progress, err := s.cluster.Drain(t.Context(), s.node("a"), kube.DrainOptions{})

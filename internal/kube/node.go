@@ -88,10 +88,10 @@ type Node struct {
 	Version string
 	// Draining is when Quorate began to drain the node; zero if it did not.
 	Draining time.Time
-	// SetAside is set if the node could not be drained, and is retried after the other nodes.
-	SetAside bool
-	// Marked is set if the node has the annotation kops.k8s.io/needs-update, which requests its replacement.
-	Marked bool
+	// DrainPostponed is set if the node could not be drained, and is retried after the other nodes.
+	DrainPostponed bool
+	// NeedsUpdate is set if the node has the annotation kops.k8s.io/needs-update, which requests its replacement.
+	NeedsUpdate bool
 	// Tainted is set while the node has the taint of [Cluster.SetTaint].
 	Tainted bool
 	// Stale is set by the caller for a node that predates a restore of etcd. A restore resets revisions, so the kubelet may be
@@ -112,7 +112,7 @@ type Node struct {
 // Annotations of nodes.
 const (
 	drainingSinceAnnotation     = "quorate.dev/draining-since"
-	setAsideAnnotation          = "quorate.dev/drain-set-aside"
+	drainPostponedAnnotation    = "quorate.dev/drain-set-aside"
 	priorCordonAnnotation       = "quorate.dev/set-before-drain"
 	drainingPodsAnnotation      = "quorate.dev/draining-pods"
 	scaleDownDisabledAnnotation = "cluster-autoscaler.kubernetes.io/scale-down-disabled"
@@ -195,8 +195,8 @@ func convertNode(n corev1.Node) Node {
 	if hashes, has := n.Annotations[drainingPodsAnnotation]; has {
 		node.podsToEvict = strings.Split(hashes, ",")
 	}
-	node.SetAside = n.Annotations[setAsideAnnotation] != ""
-	_, node.Marked = n.Annotations[needsUpdateAnnotation]
+	node.DrainPostponed = n.Annotations[drainPostponedAnnotation] != ""
+	_, node.NeedsUpdate = n.Annotations[needsUpdateAnnotation]
 	node.priorCordon = n.Annotations[priorCordonAnnotation]
 	if node.Draining.IsZero() {
 		node.priorCordon = cordonParts(n)

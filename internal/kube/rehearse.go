@@ -16,18 +16,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Obstacle is something that would block the draining of nodes.
-type Obstacle struct {
+// DrainBlocker is something that would block the draining of nodes.
+type DrainBlocker struct {
 	// Budget is NAMESPACE/NAME of the blocking PodDisruptionBudget. It is empty if the obstacle is not a single budget.
 	Budget string
 	// Pods lists the affected pods on the nodes to drain, as NAMESPACE/NAME, sorted.
 	Pods []string
-	// Never means that waiting does not help: a person has to change something.
-	Never  bool
-	Reason string
+	// Permanent means that waiting does not help: a person has to change something.
+	Permanent bool
+	Reason    string
 }
 
-func (o Obstacle) String() string {
+func (o DrainBlocker) String() string {
 	what := "pod " + o.Pods[0]
 	if o.Budget != "" {
 		what = "PodDisruptionBudget " + o.Budget
@@ -50,7 +50,7 @@ const dryRunPageSize = 5000
 // DryRunDrain is a dry run: it finds what would block draining the nodes one at a time, and changes nothing. It returns the
 // obstacles of each group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and
 // the pods only once, however many nodes and groups there are.
-func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Obstacle, error) {
+func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]DrainBlocker, error) {
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list PodDisruptionBudgets: %w", err)
@@ -59,9 +59,9 @@ func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]Obsta
 	if err != nil {
 		return nil, err
 	}
-	obstacles := make([][]Obstacle, len(groups))
+	obstacles := make([][]DrainBlocker, len(groups))
 	for i, group := range groups {
-		obstacles[i] = findObstacles(pods[i], list.Items, group.Settings)
+		obstacles[i] = findDrainBlockers(pods[i], list.Items, group.Settings)
 	}
 	return obstacles, nil
 }
@@ -112,34 +112,34 @@ func needsEviction(pod corev1.Pod) bool {
 	return !isPerNode && pod.DeletionTimestamp == nil && !isFinished(pod)
 }
 
-// findObstacles returns what would block evicting the pods: a missing controller, overlapping budgets, or a budget that allows
+// findDrainBlockers returns what would block evicting the pods: a missing controller, overlapping budgets, or a budget that allows
 // no disruption. Permanent obstacles come first.
-func findObstacles(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []Obstacle {
-	var obstacles []Obstacle
+func findDrainBlockers(pods []eviction, budgets []policyv1.PodDisruptionBudget, settings topology.RollingUpdate) []DrainBlocker {
+	var obstacles []DrainBlocker
 	covered := map[string][]string{} // budget → pods
 	for _, pod := range pods {
 		if pod.unmanaged && !settings.Unmanaged {
-			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "no controller would recreate it elsewhere"})
+			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Permanent: true, Reason: "no controller would recreate it elsewhere"})
 		}
 		podBudgets := pod.budgets
 		if len(podBudgets) > 1 {
-			obstacles = append(obstacles, Obstacle{Pods: []string{pod.pod}, Never: true, Reason: "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one"})
+			obstacles = append(obstacles, DrainBlocker{Pods: []string{pod.pod}, Permanent: true, Reason: "several budgets cover it, " + strings.Join(podBudgets, " and ") + ", and Kubernetes then evicts nothing; keep one"})
 			continue
 		}
 		for _, b := range podBudgets {
 			covered[b] = append(covered[b], pod.pod)
 		}
 	}
-	obstacles = append(obstacles, budgetObstacles(budgets, covered)...)
-	slices.SortStableFunc(obstacles, func(a, b Obstacle) int {
+	obstacles = append(obstacles, budgetBlockers(budgets, covered)...)
+	slices.SortStableFunc(obstacles, func(a, b DrainBlocker) int {
 		return cmp.Or(cmp.Compare(sortRank(a), sortRank(b)), strings.Compare(a.Budget+a.Pods[0], b.Budget+b.Pods[0]))
 	})
 	return obstacles
 }
 
 // sortRank sorts permanent obstacles before temporary ones.
-func sortRank(o Obstacle) int {
-	if o.Never {
+func sortRank(o DrainBlocker) int {
+	if o.Permanent {
 		return 0
 	}
 	return 1
@@ -173,15 +173,15 @@ func (index budgetIndex) budgetsCovering(pod corev1.Pod) []string {
 	return names
 }
 
-// budgetObstacles returns an obstacle for each budget that allows no disruption and covers a pod to evict. covered maps each
+// budgetBlockers returns an obstacle for each budget that allows no disruption and covers a pod to evict. covered maps each
 // budget's NAMESPACE/NAME to those pods.
-func budgetObstacles(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []Obstacle {
-	var obstacles []Obstacle
+func budgetBlockers(budgets []policyv1.PodDisruptionBudget, covered map[string][]string) []DrainBlocker {
+	var obstacles []DrainBlocker
 	for _, b := range budgets {
 		name := b.Namespace + "/" + b.Name
 		if reason, never := budgetBlockReason(b); reason != "" && len(covered[name]) > 0 {
 			slices.Sort(covered[name])
-			obstacles = append(obstacles, Obstacle{Budget: name, Pods: covered[name], Never: never, Reason: reason})
+			obstacles = append(obstacles, DrainBlocker{Budget: name, Pods: covered[name], Permanent: never, Reason: reason})
 		}
 	}
 	return obstacles

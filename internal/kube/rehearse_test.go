@@ -52,8 +52,8 @@ func TestRehearsalOfAThousandNodesMakesUnderThirtyRequests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := make([][]kube.Obstacle, len(groups))
-	want[len(groups)-1] = []kube.Obstacle{{Pods: []string{"shop/pod-109999"}, Never: true, Reason: "no controller would recreate it elsewhere"}}
+	want := make([][]kube.DrainBlocker, len(groups))
+	want[len(groups)-1] = []kube.DrainBlocker{{Pods: []string{"shop/pod-109999"}, Permanent: true, Reason: "no controller would recreate it elsewhere"}}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
 	}

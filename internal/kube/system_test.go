@@ -111,7 +111,7 @@ func TestKubernetesKeepsAUsersCordonAndTaints(t *testing.T) {
 	if n := step(func(n kube.Node) error { return cluster.Cordon(t.Context(), n) }); !n.Tainted || n.Draining.IsZero() {
 		t.Errorf("the node is not tainted and draining: %+v", n)
 	}
-	step(func(n kube.Node) error { return cluster.Release(t.Context(), n) })
+	step(func(n kube.Node) error { return cluster.Uncordon(t.Context(), n) })
 	step(func(n kube.Node) error { return cluster.SetTaint(t.Context(), n, false) })
 	after, err := nodes.Get(t.Context(), "one", metav1.GetOptions{})
 	if err != nil {

@@ -82,7 +82,7 @@ func stateStoreARNs(clusterKeys, quorateKeys []string) func(Scope) []string {
 		folder, quorateFolder := c.stateFolders()
 		var names []string
 		for _, name := range clusterKeys {
-			names = append(names, strings.TrimPrefix(topology.StoreURL(folder, c.Elsewhere, name), "s3://"))
+			names = append(names, strings.TrimPrefix(topology.StoreURL(folder, c.CustomStores, name), "s3://"))
 		}
 		for _, name := range quorateKeys {
 			names = append(names, quorateFolder+"/"+name)

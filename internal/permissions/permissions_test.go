@@ -49,7 +49,7 @@ func TestAPolicyIsNarrowedByWhatIsKnown(t *testing.T) {
 	}
 	one := Cluster{Name: "ha.example.com", Region: "eu-west-1", Folder: "s3://state/clusters/ha.example.com", Topology: manifests}
 	far := Cluster{Name: "a", Folder: "s3://state/a", BackupStores: []string{"s3://backups/main"}, DiscoveryStore: "s3://public/a"}
-	apart := Scope{Clusters: []Cluster{{Name: "a", Folder: "s3://state/a", Elsewhere: map[string]string{"pki": "s3://keys/a"}, Images: []string{"ssm:/ours/a"}, Topology: manifests}}}
+	apart := Scope{Clusters: []Cluster{{Name: "a", Folder: "s3://state/a", CustomStores: map[string]string{"pki": "s3://keys/a"}, Images: []string{"ssm:/ours/a"}, Topology: manifests}}}
 	for _, c := range []struct {
 		name  string
 		scope Scope

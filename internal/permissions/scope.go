@@ -22,8 +22,8 @@ type Cluster struct {
 	Region string
 	// Folder is the URL of the cluster's folder in its state store, as in s3://BUCKET/CLUSTER.
 	Folder string
-	// Elsewhere maps "pki" and "secrets" to their URLs, if they are outside of Folder.
-	Elsewhere map[string]string
+	// CustomStores maps "pki" and "secrets" to their URLs, if they are outside of Folder.
+	CustomStores map[string]string
 	// BackupStores are the URLs of the etcd clusters' backup stores.
 	BackupStores []string
 	// VerifyBackups lets the role that applies read the backups, which hold all Secrets.
@@ -226,7 +226,7 @@ func (c Cluster) stateFolders() (folder, quorateFolder string) {
 
 // secretStores returns patterns for all objects in a keyStore or secretStore outside of the cluster's folder.
 func (c Cluster) secretStores() (names []string) {
-	for _, url := range c.Elsewhere {
+	for _, url := range c.CustomStores {
 		names = append(names, strings.TrimPrefix(url, "s3://")+"/*")
 	}
 	return names

@@ -17,8 +17,8 @@ type Bill []Line
 type Line struct {
 	// Ref is the resource that causes the cost. It is zero for costs of the whole cluster, such as traffic between zones.
 	Ref topology.Ref
-	// What describes the item, such as "3 × m5.large on demand".
-	What string
+	// Description describes the item, such as "3 × m5.large on demand".
+	Description string
 	// Monthly is the cost in the region's currency. It is NaN if the price is unknown.
 	Monthly float64
 	// Note says why the cost is an estimate or unknown. It is empty otherwise.

@@ -12,13 +12,13 @@ import (
 type Comparison struct {
 	Region   string
 	Currency string
-	// Priced is a phrase that gives the date of the prices, and says which are missing.
-	Priced string
+	// PriceNote is a phrase that gives the date of the prices, and says which are missing.
+	PriceNote string
 	// Now is the bill of the existing resources. After is the bill once the plan is applied, with each group at its current
 	// size, clamped to its new minimum and maximum.
 	Now, After Bill
-	// Least and Most are After with every group at its minimum and at its maximum.
-	Least, Most Bill
+	// AtMinSize and AtMaxSize are After with every group at its minimum and at its maximum.
+	AtMinSize, AtMaxSize Bill
 }
 
 // Compare prices the existing resources (have) and the desired ones (want). kept lists existing resources that are no longer
@@ -33,11 +33,11 @@ func (t Table) Compare(region string, want, have topology.Topology, kept []topol
 	}
 	billAfter := func(sizes Sizes) Bill { return t.Monthly(region, want, sizes, keptResources...) }
 	return Comparison{
-		Region: region, Currency: currencyOf(region), Priced: t.Regions[region].describePriceDates(region),
-		Now:   t.Monthly(region, have, running),
-		After: billAfter(ClampSizes(want, running)),
-		Least: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Min })),
-		Most:  billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Max })),
+		Region: region, Currency: currencyOf(region), PriceNote: t.Regions[region].describePriceDates(region),
+		Now:       t.Monthly(region, have, running),
+		After:     billAfter(ClampSizes(want, running)),
+		AtMinSize: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Min })),
+		AtMaxSize: billAfter(sizeGroups(want, func(g topology.AutoScalingGroup) int { return g.Max })),
 	}
 }
 
@@ -75,7 +75,7 @@ func (c Comparison) Rows() []Row {
 		rows = append(rows, Row{Line: l, Now: &c.Now[i]})
 	}
 	for i, l := range c.After {
-		at := slices.IndexFunc(rows, func(r Row) bool { return r.Ref == l.Ref && r.What == l.What })
+		at := slices.IndexFunc(rows, func(r Row) bool { return r.Ref == l.Ref && r.Description == l.Description })
 		if at < 0 {
 			at = len(rows)
 			rows = append(rows, Row{})
@@ -83,6 +83,8 @@ func (c Comparison) Rows() []Row {
 		rows[at].Line = l
 		rows[at].After = &c.After[i]
 	}
-	slices.SortFunc(rows, func(a, b Row) int { return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.What, b.What)) })
+	slices.SortFunc(rows, func(a, b Row) int {
+		return cmp.Or(topology.CompareRefs(a.Ref, b.Ref), cmp.Compare(a.Description, b.Description))
+	})
 	return rows
 }

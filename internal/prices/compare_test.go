@@ -21,8 +21,8 @@ func TestAComparisonHasNowAfterAndTheRange(t *testing.T) {
 	for name, pair := range map[string]struct{ got, want float64 }{
 		"now":   {c.Now.Total(), 3 * 730 * 0.10},
 		"after": {c.After.Total(), 3 * 730 * 0.20},
-		"least": {c.Least.Total(), 2 * 730 * 0.20},
-		"most":  {c.Most.Total(), 5 * 730 * 0.20},
+		"least": {c.AtMinSize.Total(), 2 * 730 * 0.20},
+		"most":  {c.AtMaxSize.Total(), 5 * 730 * 0.20},
 	} {
 		if math.Abs(pair.got-pair.want) > 1e-9 {
 			t.Errorf("%s is %v, want %v", name, pair.got, pair.want)
@@ -56,7 +56,7 @@ func TestAComparisonTellsTheAgeOfItsPrices(t *testing.T) {
 		"none":              {Region{}, "no prices of r are known"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := Table{map[string]Region{"r": c.region}}.Compare("r", made(t), made(t), nil, nil).Priced
+			got := Table{map[string]Region{"r": c.region}}.Compare("r", made(t), made(t), nil, nil).PriceNote
 			if got != c.want {
 				t.Errorf("priced %q, want %q", got, c.want)
 			}

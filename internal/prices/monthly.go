@@ -132,7 +132,7 @@ func (b *billBuilder) addLine(ref topology.Ref, description string, monthly floa
 	if math.IsNaN(monthly) && note == "" {
 		note = "the table has no price of it in " + b.regionName
 	}
-	b.lines = append(b.lines, Line{Ref: ref, What: description, Monthly: monthly, Note: note})
+	b.lines = append(b.lines, Line{Ref: ref, Description: description, Monthly: monthly, Note: note})
 }
 
 // describeVolume lists the attributes that determine a volume's price, such as "20 GiB gp3 3000 IOPS 125 MiB/s".

@@ -178,7 +178,7 @@ func TestTrafficBetweenZonesIsAnEstimateThatSaysSo(t *testing.T) {
 	if got := bill.Total(); math.Abs(got-want) > 1e-9 {
 		t.Errorf("total %v, want %v", got, want)
 	}
-	if last := bill[len(bill)-1]; last.What != "40 GiB between zones" || !strings.Contains(last.Note, "an estimate") {
+	if last := bill[len(bill)-1]; last.Description != "40 GiB between zones" || !strings.Contains(last.Note, "an estimate") {
 		t.Errorf("the last line is %+v", last)
 	}
 }

@@ -1,52 +1,47 @@
-// Package awssim answers one question: how would AWS behave?
+// Package awssim simulates an AWS account in one region.
 //
-// It is a simulated AWS account in one region, served over HTTP in AWS's own wire protocols, so
-// that the SDK, the aws command and any other client work against it with AWS_ENDPOINT_URL. It
-// refuses what AWS refuses with AWS's error codes, takes its time on a simulated clock, and can be
-// told to throttle, fail, lose answers, read stale, or lose a zone.
+// It serves AWS's wire protocols over HTTP, so the SDK, the aws command and any other client work against it with
+// AWS_ENDPOINT_URL. It rejects what AWS rejects, with AWS's error codes, and asynchronous work takes time on a simulated
+// clock. Tests can make it throttle, fail, lose responses, return stale reads, or lose a zone.
 //
-// Start with [Region] (region.go), then read the table of a service (ec2.go). Of the product it
-// has only facts about AWS, the instance types and prices: it must not agree with our own mistakes.
+// Start with [Region] (region.go), then read the operation table of a service (ec2.go). The package shares only AWS's data
+// on instance types and prices with the product, so that it does not repeat the product's mistakes.
 //
 // # How a call is served
 //
-// Region.ServeHTTP finds the service in the signature's credential scope, the protocol and the
-// operation in the service's row (service.go), counts the call, asks the Intercept for its Fate,
-// and runs the operation under the region's one lock. Reads may run on a snapshot of a moment ago
-// (stale.go); operations need not know.
+// Region.ServeHTTP takes the service from the credential scope of the signature, and finds the protocol and the operation
+// in the service's row (service.go). It counts the call, and asks the [Intercept] whether to inject a fault. Then it runs
+// the operation under the region's single lock. A read may run on a slightly older snapshot (stale.go), which is
+// transparent to the operation.
 //
-// # Adding a kind
+// # Adding a resource kind
 //
-//   - A file named after the kind holds its state struct (plain data, exported fields), its
-//     operations as methods of *world from a typed input to a typed output, its filters, and its
-//     XML form. subnet.go is a short example.
-//   - A map in state (world.go) keeps the objects by id.
-//   - A row per operation in the service's table says reads(…) or mutates(…).
-//   - Inputs are structs decoded by decodeForm: field names or `wire` tags are the names on the
-//     wire; what no field takes is refused. Outputs are encoding/xml structs; lists are items[T]
-//     (EC2) or members[T] (the query protocol).
-//   - Refusals are refuse(code, message). Objects are found with lookup, listed with describe
-//     (ids, filters, pages), made once per client token with once.
-//   - What takes time goes through world.after with a delay named in delay.go. The transition looks
-//     its object up again: it may be gone.
-//   - Tags live in state.Tags by resource id or ARN: world.tag, untag, tagsOf.
-//   - A row in inventory.go lets crash tests see the kind.
+//   - Add a file named after the kind. It holds the state struct (plain data with exported fields), the filters, the XML
+//     form, and the operations: methods of *world with a typed input and output. subnet.go is a short example.
+//   - Add a map to state (world.go) that holds the objects by ID.
+//   - Add a row for each operation to the service's table, with reads(…) or mutates(…).
+//   - Inputs are structs that decodeForm decodes. Field names or `wire` tags give the parameter names, and unknown
+//     parameters are rejected. Outputs are encoding/xml structs. Lists are items[T] (EC2) or members[T] (query protocol).
+//   - Return errors with refuse(code, message). Use lookup to find an object, describe to list objects by IDs, filters
+//     and pages, and once to make a create call idempotent by its client token.
+//   - Schedule asynchronous transitions with world.after and a delay from delay.go. A transition must find its object
+//     again, because the object may have been deleted.
+//   - Tags are in state.Tags, by resource ID or ARN. Use world.tag, untag and tagsOf.
+//   - Add a row to inventory.go, so that crash tests see the kind.
 //
-// # What other services use of EC2
+// # EC2 helpers for other services
 //
-//   - world.launch starts an instance from launch template data (templateData finds a version,
-//     launchTemplateData.over lays the caller's wishes over it); world.terminate ends one. Both take
-//     their time; instance.alive and instance.Impaired say how an instance is.
-//   - world.newInterface takes an address in a subnet, for a load balancer's node, and
-//     world.deleteInterface gives it back; interfaceOf finds that of an instance.
-//   - world.subnet, vpc, securityGroup, launchTemplate and instance find objects by id or refuse
-//     with EC2's code. A service with codes of its own rewords the refusal.
-//   - Instances, KillInstance, RebootInstance, ZoneDown and ZoneUp in machine.go are what tests and
-//     demonstrations use from outside.
+//   - world.launch starts an instance from launch template data, and world.terminate terminates one. Both are
+//     asynchronous. templateData finds a template version, and launchTemplateData.over applies the caller's overrides.
+//     instance.alive and instance.Impaired give the state of an instance.
+//   - world.newInterface allocates an address in a subnet, such as for a load balancer node, and world.deleteInterface
+//     releases it. interfaceOf finds the network interface of an instance.
+//   - world.subnet, vpc, securityGroup, launchTemplate and instance find an object by ID, or return EC2's error. A service
+//     with its own error codes translates that error.
+//   - Tests and the demo use Instances, KillInstance, RebootInstance, ZoneDown and ZoneUp (guest.go).
 //
 // # Adding a service
 //
-// A row in services (service.go) with the service's protocol, and a file named after the service
-// with its table. A protocol that is not yet spoken implements the protocol interface
-// (protocol.go).
+// Add a row with the service's protocol to services (service.go), and a file named after the service with its operation
+// table. For a new protocol, implement the protocol interface (protocol.go).
 package awssim

@@ -155,7 +155,7 @@ func (w *world) interfaceOf(instanceID string) *networkInterface {
 	return cmp.Or(rowsWith(w, "interfaces by instance", w.Interfaces, instanceID, func(n *networkInterface) string { return n.InstanceID })...)
 }
 
-// implied says that AWS made the interface and will delete it; that is so for all of them here.
+// requesterManaged says that AWS made the interface and will delete it; that is so for all of them here.
 func (n *networkInterface) requesterManaged() bool { return n.Type != "interface" }
 
 var networkInterfaceFilters = filterTable[*networkInterface]{

@@ -77,7 +77,7 @@ func (d routeDestination) canonical() (route, error) {
 	return r, nil
 }
 
-// wanted is the route of a request, all of whose parts exist.
+// wantedRoute is the route of a request, all of whose parts exist.
 func (w *world) wantedRoute(in routeInput) (*routeTable, route, error) {
 	t, err := w.routeTable(in.TableID)
 	if err != nil {
@@ -193,7 +193,7 @@ func (w *world) deleteRoute(in routeDestination) (done, error) {
 	return ok, nil
 }
 
-// state is blackhole when the target no longer carries traffic.
+// routeState is blackhole when the target no longer carries traffic.
 func (w *world) routeState(t *routeTable, r route) string {
 	if r.Gateway != "local" && w.checkTarget(t, r) != nil {
 		return "blackhole"

@@ -1,5 +1,5 @@
-// Package browsertest answers: what does a user see on this page?
+// Package browsertest drives a real Chromium for tests of the web UI.
 //
-// It drives a real Chromium for tests of the web pages. Begin with [Start], then [Browser.Open]. A test can navigate,
-// type and click in the resulting [Page], and read what it shows on screen and to a screen reader.
+// Call [Start], then [Browser.Open]. A test can navigate, type and click in the resulting [Page], and read what the page
+// shows on screen and to a screen reader.
 package browsertest

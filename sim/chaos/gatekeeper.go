@@ -252,7 +252,7 @@ const changeLimit = 7 * time.Second
 
 // observe is the service's own eye on the ring.
 func (g *gatekeeping) observe(ctx context.Context) quorum.Cluster {
-	p := etcdclient.Prober{Pause: ringElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	p := etcdclient.Prober{ProbeInterval: ringElection / 2, Timeout: time.Second, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if g.cut != nil && strings.HasPrefix(address, g.cut.addr.String()+":") {
 			return nil, errCutOff
 		}

@@ -110,7 +110,7 @@ func (a assignment) serve(ctx context.Context, out *json.Encoder) error {
 	}
 	service, err := sync.New(sync.Config{
 		Repository: repositories.Repository{Git: gitrepo.Config{URL: a.Repository}}, StateDir: a.StateDir,
-		Schedule: schedule.Config{Poll: pollInterval, Soon: reconcilePause, FirstRetry: reconcilePause, MaxRetry: time.Second, Drift: "@every 1s", DriftJitter: time.Millisecond},
+		Schedule: schedule.Config{Poll: pollInterval, WaitInterval: reconcilePause, FirstRetry: reconcilePause, MaxRetry: time.Second, Drift: "@every 1s", DriftJitter: time.Millisecond},
 		Access:   access.Config{UseKeys: true, Environment: env}, Listeners: sync.Listeners{OnResult: report}, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

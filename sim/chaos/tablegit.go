@@ -101,7 +101,7 @@ func (f *following) config(ctx context.Context) (sync.Config, error) {
 			Git:  gitrepo.Config{URL: f.listen(f.host) + "/" + gitRepository, Auth: gitrepo.Auth{Token: gitToken}},
 			Host: host.Config{Kind: host.GitHub, URL: f.listen(http.HandlerFunc(hostAPI)), TokenFile: secret}, WebhookSecretFile: secret,
 		},
-		Schedule: schedule.Config{Poll: never, Soon: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"},
+		Schedule: schedule.Config{Poll: never, WaitInterval: never, FirstRetry: never, MaxRetry: never, Drift: "0 0 29 2 *"},
 		StateDir: filepath.Join(t.dir, "state"), Access: access.Config{Environment: t.environment()},
 		Web: sync.WebConfig{Address: "127.0.0.1:0"}, WebhookAddress: "127.0.0.1:0", Listeners: listeners,
 		Log: slog.New(slog.NewTextHandler(teller(t.tell), &slog.HandlerOptions{Level: slog.LevelWarn})),

@@ -150,14 +150,14 @@ func (t *table) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcd
 	var reports []etcdclient.Report
 	for _, c := range clusters {
 		up := t.upLocked(c.Name)
-		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Silent: map[string]bool{}, Reasons: map[string]string{}}
+		r := etcdclient.Report{Cluster: quorum.Cluster{Name: c.Name}, Leader: t.leaderLocked(c.Name, ""), Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
 			if at := up[m.Name]; at != nil && m.Address.Addr() == at.host.PrivateIP {
 				state = quorum.Healthy
 			}
 			if m.Zone == t.cut && m.Address.IsValid() {
-				state, r.Silent[m.Name], r.Reasons[m.Name] = quorum.Unhealthy, true, "it does not answer: no route to host"
+				state, r.Unresponsive[m.Name], r.Reasons[m.Name] = quorum.Unhealthy, true, "it does not answer: no route to host"
 			}
 			if t.blind && t.planning.Load() {
 				state = quorum.Unknown
@@ -196,7 +196,7 @@ func (t *table) Nodes(context.Context) (map[string]kube.Node, error) {
 // Readiness is not known: the instances have no API servers.
 func (t *table) Readiness(context.Context, string) kube.Readiness { return kube.Readiness{} }
 
-// Empty finds no pods.
+// Drain finds no pods.
 func (t *table) Drain(_ context.Context, node kube.Node, _ kube.DrainOptions) (kube.Progress, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -228,11 +228,13 @@ func (t *table) Pods(context.Context) (pods []kube.Pod, _ error) {
 // InstalledAddons are none: models have no state store.
 func (t *table) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
-// SetAside and Release give a node back to the scheduler.
-func (t *table) SetAside(ctx context.Context, node kube.Node) error { return t.Release(ctx, node) }
+// PostponeDrain and Uncordon give a node back to the scheduler.
+func (t *table) PostponeDrain(ctx context.Context, node kube.Node) error {
+	return t.Uncordon(ctx, node)
+}
 
-// Release gives it back for good.
-func (t *table) Release(_ context.Context, node kube.Node) error {
+// Uncordon gives it back for good.
+func (t *table) Uncordon(_ context.Context, node kube.Node) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.drained, node.Instance)

@@ -44,7 +44,7 @@ func (k Kops) keeping(r *rendering.Renderer) keeping { return keeping{r, k.Cache
 
 // Keys are made once for each list of names. Of two who make them at once, one finds those of the other.
 func (k keeping) Keys(ctx context.Context, version string, request rendering.Request) (map[string]string, error) {
-	names := slices.Sorted(slices.Values(request.Make))
+	names := slices.Sorted(slices.Values(request.Generate))
 	file := filepath.Join(k.folder, "keys-"+fingerprint([]byte(strings.Join(names, "\n"))))
 	if kept, err := readKeys(file); err == nil {
 		return kept, nil

@@ -54,7 +54,7 @@ func (c *cluster) observe() actual.State {
 		c.Fatal(err)
 	}
 	for _, l := range state.Leftovers {
-		if l.Kind == actual.KindSnapshot || l.InTheWay {
+		if l.Kind == actual.KindSnapshot || l.BlocksDeletion {
 			continue // told only when the cluster ends; what counts is what is left in the account
 		}
 		c.Errorf("left over: %s %s: %s", l.Kind, l.ID, l.Reason)

@@ -1,7 +1,6 @@
-// Package contract answers: does a cluster's whole life go the same way in our simulated region and in moto, an emulator
-// that others wrote?
+// Package contract checks that a cluster's lifecycle is the same in the simulated region and in moto, a third-party AWS emulator.
 //
-// It holds tests only. One story (story_test.go) runs against both: create, an empty second plan, drift and its
-// correction, a change, an empty plan, delete. What moto lacks or answers differently is in a table in
-// differences_test.go, with what the story does about each.
+// It contains only tests. One scenario (story_test.go) runs against both: it creates a cluster, corrects drift, applies a
+// change and deletes the cluster, and expects empty plans in between. differences_test.go lists what moto lacks or does
+// differently, and how the scenario handles each case.
 package contract

@@ -1,7 +1,8 @@
-// Package demo answers: does Quorate work from end to end on this computer?
+// Package demo demonstrates Quorate from end to end on the local computer.
 //
-// It plays the main story on a simulated AWS region with real etcd members: a manifest is committed and its cluster
-// built; the control plane is rolled while a client writes; AWS is changed by hand, and the drift is corrected. Start
-// with story.go, which reads like the story. world.go sets up the region, and writer.go and watcher.go are the
-// witnesses.
+// It runs on a simulated AWS region with real etcd members. It commits a manifest and waits for the cluster, rolls the
+// control plane while a client writes, and changes AWS by hand so that Quorate corrects the drift.
+//
+// Start with story.go, which lists these steps. world.go sets up the region. writer.go records the acknowledged writes, and
+// watcher.go the lowest number of healthy members.
 package demo

@@ -113,7 +113,7 @@ func (s *story) serving() Serving {
 	return Serving{
 		Repository: s.stage.repo.origin, Path: "clusters", State: s.stage.dir + "/state", Dial: s.stage.dial,
 		// Everything is quick here: AWS runs faster, so its clients poll more often.
-		Pace:     schedule.Config{Poll: 200 * time.Millisecond, Soon: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
+		Pace:     schedule.Config{Poll: 200 * time.Millisecond, WaitInterval: 250 * time.Millisecond, Drift: "@every 2s", DriftJitter: time.Millisecond, FirstRetry: 500 * time.Millisecond},
 		OnPlan:   s.onPlan,
 		Progress: s.progress,
 		OnResult: func(reason schedule.Reason, c desired.Cluster, r reconcile.Result) { s.results <- result{reason, c, r} },

@@ -1,6 +1,6 @@
-// Package doctest answers one question: does a table of the documentation say what the code says?
+// Package doctest checks that the tables in the documentation match the code.
 //
-// Start with [Table]. The code is the source, and `make golden` writes the tables from it.
+// Start with [Table]. The code is the source of truth, and `make golden` regenerates the tables from it.
 package doctest
 
 import (

@@ -1,18 +1,18 @@
-// Package fleet answers one question: what does the service cost on many clusters in one account?
+// Package fleet measures the resources that the service needs for many clusters in one account.
 //
 // A scenario test starts with [Simulate], which generates clusters on a fake clock, and calls [Fleet.Start] to run the
 // service on them. make bench runs the benchmarks of this package.
 //
 // The real kops creates one cluster with its defaults: three control-plane nodes, three groups of one worker, a network
-// load balancer and no DNS. Every cluster of a fleet is made by replaying those calls under another name, so the service
-// finds clusters that kops made, and adopts them. It is built by sync.New and may change them.
+// load balancer and no DNS. Every cluster of a fleet is created by replaying those calls under another name, so the service
+// finds clusters that kops created, and adopts them. The service is built by sync.New, and is allowed to change the clusters.
 //
-// These are stand-ins, and the figures lack what the originals would add:
+// The following parts are simulated, so the measurements omit what the real ones would cost:
 //
 //   - AWS is sim/awssim, over plain HTTP.
-//   - kops renders only the first cluster, and its answers are renamed. The service keeps no rendering for each cluster,
-//     in memory, on disk or in the state store, and does not check the fields of manifests against kops's schema.
-//   - etcd members and API servers answer from a table, but through the service's own probes, with TLS. A cluster has 21
+//   - kops renders only the first cluster, and its output is renamed for the others. The service keeps no rendering for each
+//     cluster, in memory, on disk or in the state store, and does not check the fields of manifests against kops's schema.
+//   - etcd members and API servers return canned responses, but through the service's own probes, with TLS. A cluster has 21
 //     small static pods, and no workloads but those of its [Faults]. All clusters share their CA keys.
 //   - The Git host is a bare repository on disk, so statuses are Git notes.
 package fleet

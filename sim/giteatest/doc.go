@@ -1,7 +1,7 @@
-// Package giteatest answers: where is a real Git host to test against?
+// Package giteatest runs a real Gitea server for tests.
 //
-// [Start] runs a real Gitea on loopback, with its database in a file of the test. [Server.Person] makes an account, for
-// what users do through the API and through git.
+// [Start] runs it on loopback, with its database in a temporary file. [Server.Person] creates an account, with which a test
+// acts as a user through the API and through git.
 //
-// `make integration-programs` installs the program. Tests that use it have the build tag integration.
+// `make integration-programs` installs Gitea. Tests that use it have the build tag integration.
 package giteatest

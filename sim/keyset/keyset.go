@@ -1,8 +1,7 @@
-// Package keyset answers one question: how does kops keep a certificate authority in its state store?
+// Package keyset reads and creates certificate authorities in the format of the kops state store.
 //
-// Each authority of a cluster is a document of kind Keyset there. A simulated node reads them as nodeup does, by the
-// ids in its configuration, and signs its own certificates; tests make new ones. The product opens keysets with
-// internal/kopskeys.
+// Each CA of a cluster is stored as a document of kind Keyset. A simulated node reads them as nodeup does, by the IDs in its
+// configuration, and signs its own certificates. Tests create new ones. The product uses internal/kopskeys instead.
 package keyset
 
 import (

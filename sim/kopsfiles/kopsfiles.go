@@ -1,8 +1,7 @@
-// Package kopsfiles answers one question: what would kops write for a small cluster, in a test that has no kops?
+// Package kopsfiles generates the files that kops would write for a small cluster, for tests that do not run kops.
 //
-// [New] makes the certificate authorities of a small cluster. Its [Cluster] gives the objects of the state store and
-// the user data of its groups in kops's own formats, with as much in them as a node reads. Tests put them into a
-// simulated region.
+// [New] creates the certificate authorities. The resulting [Cluster] provides the state store objects and the user data of
+// each group in kops's formats, with only the fields that a node reads. Tests put them into a simulated region.
 package kopsfiles
 
 import (

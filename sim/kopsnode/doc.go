@@ -1,11 +1,11 @@
-// Package kopsnode answers one question: what runs on a simulated instance?
+// Package kopsnode simulates the software that runs on an instance of a kops cluster.
 //
-// It boots as on AWS: from the user data and the state store that kops wrote, and from nothing else. Where a real node
-// waits for ever, this one does, too: for a file with another hash than the user data says, a key that has left its
-// keyset, or a volume that another instance has. On a control-plane node run etcd members as etcd-manager runs them
-// (package etcdmanager), a small part of an API server, a kops-controller that lets workers in, and kops's channels.
-// Pods are only objects: no container runs, and [Faults] decides which of them crash.
+// A node boots as on AWS, only from the user data and the state store that kops wrote. It hangs where a real node would: if
+// a file's hash differs from the one in the user data, if a key was removed from its keyset, or if a volume is attached to
+// another instance. A control-plane node runs etcd members (package etcdmanager), a small part of an API server, a
+// kops-controller that admits workers, and kops's channels. Pods are only API objects: no container runs, and [Faults]
+// decides which pods crash.
 //
-// Start with [Nodes.Boot], which is an [awssim.Boot], then read node.go. The package knows kops's formats, and nothing
-// of the product.
+// Start with [Nodes.Boot], which is an [awssim.Boot], then read node.go. The package depends on kops's formats, but not on
+// the product.
 package kopsnode

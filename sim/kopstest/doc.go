@@ -1,7 +1,7 @@
-// Package kopstest answers: what does the real kops make of a manifest?
+// Package kopstest runs the real kops against a simulated region.
 //
-// [Start] serves a simulated region in which the kops command works, with a bucket as its state store. [World.Run] runs
-// kops there, and [World.Make] makes a whole cluster.
+// [Start] serves a region with a bucket for the state store. [World.Run] runs a kops command there, and [World.Make] creates
+// a whole cluster.
 //
-// The program comes from the module in hack/tools/kops. Its tests have the build tag integration.
+// kops is built from the module in hack/tools/kops. The tests of this package have the build tag integration.
 package kopstest

@@ -1,8 +1,8 @@
-// Package kubetest answers: where is a real Kubernetes to test against?
+// Package kubetest runs a real Kubernetes control plane for tests.
 //
-// [Start] runs the real API server, controller manager and scheduler of Kubernetes as processes, on a real etcd. In
-// place of instances it has [Kubelet]s. They register nodes, and start and end the pods that the scheduler puts there,
-// all through the API, as a kubelet does. So budgets, evictions, owners and readiness are Kubernetes' own.
+// [Start] runs the API server, controller manager and scheduler as processes, on a real etcd. Instances are replaced by fake
+// [Kubelet]s, which register nodes, and start and stop the scheduled pods through the API. Disruption budgets, evictions,
+// owner references and readiness therefore behave as in a real cluster.
 //
 // `make integration-programs` installs the binaries. Tests that use them have the build tag integration.
 package kubetest

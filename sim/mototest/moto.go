@@ -1,7 +1,7 @@
-// Package mototest answers: where is another AWS to test against?
+// Package mototest runs moto, a third-party AWS emulator, for tests.
 //
-// moto is an emulator of AWS that others write. What works against our own simulated region and against moto does not
-// rest on a mistake that we made twice. The tests of a package share a [Server].
+// A test against both moto and the simulated region catches mistakes that the product and the simulator share. The tests of
+// a package share a [Server].
 package mototest
 
 import (

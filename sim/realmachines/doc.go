@@ -1,13 +1,13 @@
-// Package realmachines answers one question: does Quorate work on whole clusters that boot with kops's own software?
+// Package realmachines tests Quorate on whole clusters that boot with kops's own software.
 //
 // Each instance of the simulated region is a container with its own systemd. It runs the user data that kops wrote, which
 // downloads nodeup and installs a kubelet. The API servers, controller managers, schedulers, kube-proxy, CoreDNS and its
 // autoscaler, kops-controller, kops's channels and the AWS cloud controller manager are the real programs. The cloud controller
 // creates the VPC routes that connect the pods (kubenet), and the load balancers of Services.
 //
-// Instances find AWS, downloads and container images under their real names: a DNS server and a certificate authority of the
-// test lead them to this process (internet_test.go). So user data, manifests and the state store are those of any cluster. Only
-// the checksums of downloads are changed on the way.
+// Instances find AWS, downloads and container images under their real names: the test's own DNS server and certificate
+// authority redirect them to this process (internet_test.go). User data, manifests and the state store are therefore those of a
+// real cluster. Only the checksums of downloads are rewritten.
 //
 // etcd-manager is not available as a module, so sim/etcdmanager runs etcd unless the test is given a build of the real one.
 // There is no EBS driver and no node termination handler.

@@ -1,6 +1,6 @@
-// Package rendertest answers one question: how does a test run the default kops?
+// Package rendertest configures a renderer that runs the default kops in tests.
 //
-// [Config] configures a renderer. All tests share one cache, also from one run to the next.
+// Start with [Config]. All tests share one cache, which persists between runs.
 package rendertest
 
 import (

@@ -1,6 +1,6 @@
-// Package resizing answers: does a control plane grow, and is a member replaced whose
-// volume or zone was lost, while a client goes on writing and loses nothing?
+// Package resizing tests that growing the control plane and replacing an etcd member lose no writes.
 //
-// It holds tests only, on the stage of sim/chaos, where nothing else goes wrong. The instances are those of kops,
-// and its etcd-manager decides who is a member.
+// It contains only tests. A client keeps writing while the control plane grows, or while a member that lost its volume or
+// zone is replaced. The tests use the simulated region of sim/chaos, without other faults. The instances boot from kops's
+// files, and etcd-manager's logic decides the membership.
 package resizing

@@ -77,7 +77,7 @@ func leaveDeadZone(t *testing.T, s *chaos.Stage, moved string) {
 		t.Fatalf("us-east-1c has the instances %v; want %s to be still running", got, old)
 	}
 	reconcileUntil(t, s, moved, func(r reconcile.Result) bool {
-		return r.Report.Why().Code == condition.StaleInstance && strings.Contains(r.Report.Reason(), old)
+		return r.Report.MainCondition().Code == condition.StaleInstance && strings.Contains(r.Report.Reason(), old)
 	})
 
 	s.Region.SetIntercept(nil)
@@ -164,7 +164,7 @@ func reconcileUntil(t *testing.T, s *chaos.Stage, manifest string, done func(rec
 	defer ticker.Stop()
 	for deadline, last := s.Region.Now().Add(5*time.Hour), condition.Code(""); ; <-ticker.C {
 		r, err := s.Reconcile(t.Context(), manifest)
-		if why := r.Report.Why(); why.Code != last {
+		if why := r.Report.MainCondition(); why.Code != last {
 			last = why.Code
 			t.Log(why)
 		}

@@ -1,8 +1,8 @@
-// Package simnet answers one question: where on this computer is the simulated address 172.20.1.5?
+// Package simnet maps the private addresses of the simulated region to loopback addresses.
 //
-// The instances and load balancers of the simulated region have private addresses of their VPC, at which nothing on
-// this computer answers. So they are on loopback instead: 172.20.1.5 is at 127.20.1.5. Whoever dials a simulated
-// address is given the dialer of this package; the product itself does not know of it. Start with [Network].
+// Simulated instances and load balancers have VPC addresses, which are not reachable on the local computer. They listen on
+// loopback instead: 172.20.1.5 is at 127.20.1.5. Code that dials a simulated address is given this package's dialer, so the
+// product needs no knowledge of the mapping. Start with [Network].
 package simnet
 
 import (

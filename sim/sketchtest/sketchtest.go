@@ -1,8 +1,7 @@
-// Package sketchtest answers one question: what is the cluster of this manifest, for a test that needs no state store
-// and no instances?
+// Package sketchtest builds the desired cluster of a manifest, for tests that need no state store and no instances.
 //
-// [Cluster] builds one, and [Kops] stands where a planner asks kops. Both ask the real kops (bin/kops/kops), and
-// keep its answers from one run of the tests to the next.
+// [Cluster] builds one, and [Kops] serves as the kops of a planner. Both run the real kops (bin/kops/kops), and cache its
+// output between test runs.
 package sketchtest
 
 import (

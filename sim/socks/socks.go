@@ -1,8 +1,7 @@
-// Package socks answers: how does a program outside reach the simulated instances?
+// Package socks provides a SOCKS5 proxy through which other programs reach the simulated instances.
 //
-// [Listen] starts a SOCKS5 server (RFC 1928; CONNECT, without authentication) that opens connections with the dialer
-// that it is given. `ssh -D` offers the same in front of a private cluster, so programs reach simulated instances as
-// they reach real ones.
+// [Listen] starts a server (RFC 1928; CONNECT, without authentication) that opens connections with the given dialer. `ssh -D`
+// offers the same for a private cluster, so programs reach simulated instances in the same way as real ones.
 package socks
 
 import (

@@ -1,6 +1,6 @@
-// Package standalone answers one question: how does a user get a simulated region to try things in?
+// Package standalone runs a simulated region in which users can try Quorate.
 //
-// Start with [Simulation.Run], which is the command quorate sim. faults.go has what can go wrong in the region.
+// Start with [Simulation.Run], which implements quorate sim. faults.go has the faults that a user can inject.
 package standalone
 
 import (

@@ -1,4 +1,4 @@
-// Package statetest answers: where does a test keep state without S3?
+// Package statetest stores state for tests without S3.
 package statetest
 
 import (

@@ -1,4 +1,5 @@
-// Package testprocess answers one question: how does a test run a third-party server and leave nothing of it behind?
+// Package testprocess runs third-party servers for tests, and cleans up after them.
+//
 // Start with [Run].
 package testprocess
 

@@ -51,8 +51,8 @@ type Config struct {
 	ReadOnly bool
 	// RateLimit is the share of AWS's documented request rates that may be used, such as 0.5; zero for no limit.
 	RateLimit float64
-	// OnAnswer, if set, is called after every AWS request, from many goroutines.
-	OnAnswer func(awsapi.RequestOutcome)
+	// OnResponse, if set, is called after every AWS request, from many goroutines.
+	OnResponse func(awsapi.RequestOutcome)
 	// Environment replaces external systems in the demo and in tests. The zero value uses the real ones.
 	Environment Environment
 }
@@ -154,7 +154,7 @@ func (p *Provider) awsOptions(cluster, region string) awsapi.Options {
 	a := p.AccountOf(desired.Cluster{Name: cluster, Region: region})
 	return awsapi.Options{
 		Region: region, RoleARN: a.Role, ExternalID: a.ExternalID, SessionName: sessionName(""),
-		Pool: p.pool, Calls: p.calls, OnAnswer: p.cfg.OnAnswer, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
+		Pool: p.pool, Calls: p.calls, OnResponse: p.cfg.OnResponse, HTTP: p.cfg.Environment.HTTP, MaxBackoff: p.cfg.Environment.MaxBackoff,
 	}
 }
 
@@ -193,7 +193,7 @@ func (c *clients) guardClusterWrite(ctx context.Context, operation string) error
 // leaseDeadline returns the time by which mutating calls must have finished. It is zero if there is no lease.
 func (c *clients) leaseDeadline() time.Time {
 	if held := c.lease.Load(); held != nil {
-		return held.Until()
+		return held.Deadline()
 	}
 	return time.Time{}
 }
@@ -236,7 +236,7 @@ func (p *Provider) newWriteClients(ctx context.Context, c *clients, cluster desi
 	o.SessionName = sessionName(commit)
 	if !p.cfg.ReadOnly {
 		o.Guard = c.requireLease
-		o.Until = c.leaseDeadline
+		o.LeaseDeadline = c.leaseDeadline
 	}
 	return awsapi.Load(ctx, o)
 }

@@ -222,7 +222,7 @@ func (d *doctor) checkLease(ctx context.Context) findings {
 		return errorFinding(err, "check the bucket; if the lease is damaged, stop all services and run: aws s3 rm "+url)
 	}
 	found := okFinding("it is free")
-	if !record.Free {
+	if !record.Released {
 		found = newFinding(checkup.Warning, fmt.Sprintf("%s, and last renewed it at %s", record, record.Renewed.Format(time.RFC3339)),
 			"if that process has died, the next one takes the lease over by itself")
 	}

@@ -24,7 +24,7 @@ const forwardTimeout = 5 * time.Second
 // directly otherwise. Its TLS field is nil if the CA keys are not available.
 func (p *Provider) newEtcdProber(ctx context.Context, cluster desired.Cluster, nodes *kube.Cluster) (etcdclient.Prober, error) {
 	dial, err := p.newInstanceDialer(cluster.Name)
-	prober := etcdclient.Prober{Dial: blockingDialer(dial), Pause: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
+	prober := etcdclient.Prober{Dial: blockingDialer(dial), ProbeInterval: p.cfg.Environment.ProbeInterval, Timeout: p.cfg.Environment.ProbeTimeout}
 	if err != nil || !p.cfg.UseKeys {
 		return prober, err
 	}
@@ -69,7 +69,7 @@ func (p *Provider) openCA(ctx context.Context, cluster desired.Cluster, purpose 
 	if err != nil {
 		return kopskeys.Authority{}, err
 	}
-	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, Elsewhere: cluster.CustomStores()}
+	stores := kopsstore.Mounts{Stores: c.stores, Base: cluster.ConfigBase, CustomStores: cluster.CustomStores()}
 	store, err := stores.Open(ctx, cluster.ConfigBase)
 	if err != nil {
 		return kopskeys.Authority{}, err

@@ -253,7 +253,7 @@ const tlsPassthroughPort = 8443
 func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (string, error) {
 	host := cluster.API
 	port := ""
-	if cluster.Balancer().EndsTLS {
+	if cluster.Balancer().TerminatesTLS {
 		port = fmt.Sprintf(":%d", tlsPassthroughPort)
 	}
 	if host == "" {

@@ -58,14 +58,14 @@ func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 	if err != nil {
 		return nil, fmt.Errorf("the lease of %s cannot be read: %w", cluster.Name, err)
 	}
-	claim.Of = cluster.Name
-	claim.Time = LeaseTime()
+	claim.Subject = cluster.Name
+	claim.Duration = LeaseTime()
 	claim.Now = LeaseClock
-	held, err := lease.Take(ctx, leaseObject(notes, cluster.Name), claim)
+	held, err := lease.Acquire(ctx, leaseObject(notes, cluster.Name), claim)
 	if err != nil {
 		return nil, err
 	}
-	if err := held.Settle(ctx); err != nil {
+	if err := held.WaitForPreviousWrites(ctx); err != nil {
 		return nil, errors.Join(err, held.Release(ctx))
 	}
 	return held, nil
@@ -76,7 +76,7 @@ func (p *Provider) AcquireLease(ctx context.Context, cluster desired.Cluster, cl
 func isRenewed(record lease.Record) bool {
 	const gracePeriod = 30 * time.Second
 	maxAge := max(3*time.Duration(record.Seconds*float64(time.Second)), gracePeriod)
-	return !record.Free && time.Since(record.Renewed) < maxAge
+	return !record.Released && time.Since(record.Renewed) < maxAge
 }
 
 // leaseHolder describes the holder of the cluster's lease. It returns the zero value if the lease is free or has expired.
@@ -90,7 +90,7 @@ func (p *Provider) leaseHolder(ctx context.Context, cluster desired.Cluster) (ch
 		return checkup.Holder{}, err
 	}
 	text := fmt.Sprintf("%s, and renewed it at %s", record, record.Renewed.Format(time.RFC3339))
-	return checkup.Holder{Text: text, ByCommand: record.Under == ""}, nil
+	return checkup.Holder{Text: text, ByCommand: record.Parent == ""}, nil
 }
 
 // findService reads the status that a service has stored for the cluster, and whether that service is still running.

@@ -57,8 +57,8 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 				account, err := p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
 				return account.ID, err
 			},
-			Gone:   func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
-			Stores: c.stores, Store: p.ClusterStore,
+			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },
+			Stores:         c.stores, Store: p.ClusterStore,
 		},
 		Status: func(ctx context.Context, cluster desired.Cluster, ids topology.Bindings) (controlplane.Status, error) {
 			return p.newWatcher(c, cluster).Observe(ctx, cluster.Topology, ids)
@@ -74,9 +74,9 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 	}
 	planner.Kubernetes, _ = c.nodes.(reconcile.Kubernetes)
 	planner.Kops, err = p.newKops(ctx, cluster)
-	if furnisher, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
-		planner.Prefetch = furnisher.Prefetch
-		planner.RenderCache, _ = furnisher.Renderer.(reconcile.RenderCache)
+	if builder, ok := planner.Kops.(*bootfiles.TopologyBuilder); ok {
+		planner.Prefetch = builder.Prefetch
+		planner.RenderCache, _ = builder.Renderer.(reconcile.RenderCache)
 	}
 	return planner, err
 }
@@ -110,8 +110,8 @@ func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit 
 		return nil, err
 	}
 	var keys apply.Keys
-	if furnisher, ok := kops.(keyMaker); ok {
-		keys = furnisher.Keys(cluster)
+	if builder, ok := kops.(keyMaker); ok {
+		keys = builder.Keys(cluster)
 	}
 	writer, err := p.newWriteClients(ctx, c.clients, cluster, commit)
 	if err != nil {

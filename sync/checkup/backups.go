@@ -18,7 +18,7 @@ const (
 // etcd-manager backup or a volume snapshot.
 func checkBackups(f Facts) []Finding {
 	var found []Finding
-	for _, c := range f.Copies {
+	for _, c := range f.Backups {
 		found = append(found, checkBackupAge(c, f.At))
 		if c.Status != nil {
 			found = append(found, checkVerification(*c.Status, f.At))

@@ -26,12 +26,12 @@ func (f Facts) EarliestExpiries() map[string]time.Time {
 			expiries[kind] = c.NotAfter
 		}
 	}
-	for _, s := range f.Serving {
+	for _, s := range f.ServingCertificates {
 		if s.Certificate.Known() {
 			recordEarliest("api-server", s.Certificate.Value)
 		}
 	}
-	for _, c := range f.Authority.Value {
+	for _, c := range f.CACertificates.Value {
 		recordEarliest("authority", c)
 	}
 	return expiries
@@ -41,26 +41,26 @@ func (f Facts) EarliestExpiries() map[string]time.Time {
 // servers' certificates.
 func checkCertificates(f Facts) []Finding {
 	var found []Finding
-	for _, s := range f.Serving {
+	for _, s := range f.ServingCertificates {
 		if !s.Certificate.Known() {
 			found = append(found, unknownFinding(s.Group.Name, "the certificate of the API server: "+s.Certificate.Unknown, "give access to Kubernetes and to the keys in the state store (--kubeconfig, --keys-from-state), make instance "+s.Instance+" reachable from here (--proxy), or leave the check out (--without certificates)"))
 			continue
 		}
 		c := s.Certificate.Value
 		found = append(found, checkExpiry(s.Group.Name, "the API server's certificate", c.NotAfter, f.At, servingWarning, servingFailure, "replace the control-plane node, which gets a new certificate when it boots (quorate.dev/roll-at, or a change of its template)")...)
-		if f.Authority.Known() && !isSignedBy(c, f.Authority.Value) {
+		if f.CACertificates.Known() && !isSignedBy(c, f.CACertificates.Value) {
 			found = append(found, failureFinding(s.Group.Name, "the API server shows a certificate that no CA in the state store signed", "see who made it: it was issued by "+c.Issuer.String()))
 		}
 	}
-	if !f.Authority.Known() {
-		found = append(found, unknownFinding("kubernetes-ca", "when the authority ends: "+f.Authority.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
+	if !f.CACertificates.Known() {
+		found = append(found, unknownFinding("kubernetes-ca", "when the authority ends: "+f.CACertificates.Unknown, "let quorate read igconfig of the state store, or leave the check out (--without certificates)"))
 	}
-	for _, c := range f.Authority.Value {
+	for _, c := range f.CACertificates.Value {
 		found = append(found, checkExpiry("kubernetes-ca", "the authority "+c.SerialNumber.String(), c.NotAfter, f.At, authorityWarning, authorityFailure, "rotate it: quorate rotate add --keyset kubernetes-ca, then promote, then distrust; after each, wait until Quorate has replaced the instances")...)
 	}
 	if all := slices.Collect(maps.Values(f.EarliestExpiries())); len(found) == 0 && len(all) > 0 {
 		first := slices.MinFunc(all, time.Time.Compare)
-		return okFindings(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.Serving)+len(f.Authority.Value), "certificate"), printable.Age(first.Sub(f.At))))
+		return okFindings(fmt.Sprintf("%s checked, the first ends in %s", printable.Count(len(f.ServingCertificates)+len(f.CACertificates.Value), "certificate"), printable.Age(first.Sub(f.At))))
 	}
 	return found
 }

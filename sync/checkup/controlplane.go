@@ -12,17 +12,17 @@ const followRepair = "if Sync above shows no replacement, follow docs/how-to/on-
 // checkControlPlane checks the control-plane nodes in AWS: their instances are in service, their volumes are attached, and
 // their load balancer targets are healthy. checkEtcd checks the etcd members on them.
 func checkControlPlane(f Facts) []Finding {
-	if !f.Control.Known() {
-		return []Finding{unknownFinding("", "how the control plane is: "+f.Control.Unknown, "")}
+	if !f.ControlPlane.Known() {
+		return []Finding{unknownFinding("", "how the control plane is: "+f.ControlPlane.Unknown, "")}
 	}
 	var found []Finding
-	nodes := f.Control.Value.Status.Nodes
+	nodes := f.ControlPlane.Value.Status.Nodes
 	for _, n := range nodes {
 		age := ""
 		if !n.Launched.IsZero() {
 			age = fmt.Sprintf(" (launched %s ago)", printable.Age(f.At.Sub(n.Launched)))
 		}
-		for _, missing := range n.Missing {
+		for _, missing := range n.FailedChecks {
 			found = append(found, failureFinding(n.Group.Name, missing.String()+age, followRepair).withCondition(missing))
 		}
 	}

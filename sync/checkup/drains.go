@@ -17,16 +17,16 @@ import (
 const drainsCheck = "drains"
 
 // A Drain is a node that is being drained or was set aside. If the nodes could not be listed, there is one Drain with only
-// Unseen set.
+// ReadError set.
 type Drain struct {
 	Node  kube.Node
 	Group topology.Ref
-	// Obstacles are what blocks the eviction of the node's pods.
-	Obstacles []kube.Obstacle
+	// Blockers are what blocks the eviction of the node's pods.
+	Blockers []kube.DrainBlocker
 	// Owners are the owners of the first obstacle's pods, as KIND/NAME.
 	Owners []string
-	// Unseen is the error that kept the nodes or the obstacles from being read.
-	Unseen string
+	// ReadError is the error that kept the nodes or the obstacles from being read.
+	ReadError string
 }
 
 // gatherDrains returns the drains in progress, sorted by node name. It returns nil without access to Kubernetes.
@@ -36,12 +36,12 @@ func (s Sources) gatherDrains(ctx context.Context, planned reconcile.Planned) []
 	}
 	nodes, err := s.Kubernetes.Nodes(ctx)
 	if err != nil {
-		return []Drain{{Unseen: printable.WithoutDialErrors(err.Error())}}
+		return []Drain{{ReadError: printable.WithoutDialErrors(err.Error())}}
 	}
 	var all []Drain
 	for _, m := range planned.State.Instances {
 		node := nodes[m.ID]
-		if node.Draining.IsZero() && !node.SetAside {
+		if node.Draining.IsZero() && !node.DrainPostponed {
 			continue
 		}
 		group := cmp.Or(m.Group, m.Detached)
@@ -55,12 +55,12 @@ func (s Sources) gatherDrains(ctx context.Context, planned reconcile.Planned) []
 func inspectDrain(ctx context.Context, kubernetes KubernetesAPI, node kube.Node, group topology.Ref, settings topology.RollingUpdate) Drain {
 	d := Drain{Node: node, Group: group}
 	found, err := kubernetes.DryRunDrain(ctx, []kube.NodeGroup{{Nodes: []kube.Node{node}, Settings: settings}})
-	d.Obstacles = slices.Concat(found...)
-	if len(d.Obstacles) > 0 {
-		d.Owners, err = kubernetes.Owners(ctx, d.Obstacles[0].Pods)
+	d.Blockers = slices.Concat(found...)
+	if len(d.Blockers) > 0 {
+		d.Owners, err = kubernetes.Owners(ctx, d.Blockers[0].Pods)
 	}
 	if err != nil {
-		d.Unseen = err.Error()
+		d.ReadError = err.Error()
 	}
 	return d
 }
@@ -69,11 +69,11 @@ func inspectDrain(ctx context.Context, kubernetes KubernetesAPI, node kube.Node,
 func (f Facts) listDrainWaits() []condition.Condition {
 	var all []condition.Condition
 	for _, d := range f.Drains {
-		if d.Node.Name == "" && !slices.ContainsFunc(f.Control.Value.Status.Nodes, controlplane.Node.Ready) {
+		if d.Node.Name == "" && !slices.ContainsFunc(f.ControlPlane.Value.Status.Nodes, controlplane.Node.Ready) {
 			continue // Kubernetes cannot answer, and the control plane is reported already
 		}
 		c := d.waitReason().WithSince(d.Node.Draining)
-		if d.Node.SetAside && len(d.Obstacles) > 0 {
+		if d.Node.DrainPostponed && len(d.Blockers) > 0 {
 			c = c.Suffix("; the other nodes come first")
 		}
 		if force := f.Cluster.Rolling[d.Group].ForceAfter; force > 0 && !d.Node.Draining.IsZero() {
@@ -88,20 +88,20 @@ func (f Facts) listDrainWaits() []condition.Condition {
 func (d Drain) waitReason() condition.Condition {
 	switch {
 	case d.Node.Name == "":
-		return condition.Of(condition.DrainNotObserved, "drain", "the drains", "why", d.Unseen)
-	case d.Unseen != "":
-		return condition.Of(condition.DrainNotObserved, "drain", "the drain of node "+d.Node.Name, "why", d.Unseen)
-	case len(d.Obstacles) == 0 && d.Node.SetAside:
+		return condition.Of(condition.DrainNotObserved, "drain", "the drains", "why", d.ReadError)
+	case d.ReadError != "":
+		return condition.Of(condition.DrainNotObserved, "drain", "the drain of node "+d.Node.Name, "why", d.ReadError)
+	case len(d.Blockers) == 0 && d.Node.DrainPostponed:
 		return condition.Of(condition.DrainPostponed, "what", "node "+d.Node.Name, "why", "pods could not be evicted")
-	case len(d.Obstacles) == 0:
+	case len(d.Blockers) == 0:
 		return condition.Of(condition.DrainEnding, "node", d.Node.Name)
 	}
-	obstacle := d.Obstacles[0]
+	obstacle := d.Blockers[0]
 	remedy := "let its owner run more pods, or allow one to be unavailable"
 	if obstacle.Budget == "" {
 		remedy = "let its owner move or delete the pod"
 	}
-	if !obstacle.Never {
+	if !obstacle.Permanent {
 		remedy += "; it goes on by itself when they are healthy"
 	}
 	blocked := condition.Of(condition.DrainBlocked, "node", d.Node.Name, "by", obstacle, "how", remedy)

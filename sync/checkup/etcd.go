@@ -18,14 +18,14 @@ import (
 // checkEtcd checks each etcd cluster: all members are healthy voters, they agree on a leader, and the database is below its
 // quota.
 func checkEtcd(f Facts) []Finding {
-	if !f.Control.Known() {
-		return []Finding{unknownFinding("", "how the members are: "+f.Control.Unknown, "")}
+	if !f.ControlPlane.Known() {
+		return []Finding{unknownFinding("", "how the members are: "+f.ControlPlane.Unknown, "")}
 	}
 	var found []Finding
 	if f.Restoring.Code != "" {
 		found = append(found, failureFinding("restore", f.Restoring.String(), "wait for the commit status; see docs/how-to/restore-etcd.md").withCondition(f.Restoring))
 	}
-	for _, r := range f.Control.Value.Status.Etcd {
+	for _, r := range f.ControlPlane.Value.Status.Etcd {
 		memberFindings := checkMembers(r)
 		found = append(found, memberFindings...)
 		if len(memberFindings) == 0 {
@@ -119,7 +119,7 @@ func checkDatabaseSize(r etcdclient.Report) []Finding {
 		}
 	}
 	if len(found) == 0 && len(r.Sizes) > 0 {
-		return []Finding{{Severity: OK, Subject: r.Name, Message: "the largest database " + describeSize(r.Largest())}}
+		return []Finding{{Severity: OK, Subject: r.Name, Message: "the largest database " + describeSize(r.WorstSize())}}
 	}
 	return found
 }

@@ -56,8 +56,8 @@ type Facts struct {
 	Restoring condition.Condition
 	// WaitingRestore is zero unless a restore is confirmed, and has not begun.
 	WaitingRestore condition.Condition
-	Control        Fact[ControlPlaneFacts]
-	Holder         Fact[Holder]
+	ControlPlane   Fact[ControlPlaneFacts]
+	LeaseHolder    Fact[Holder]
 	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
 	Service Service
 	// Drains are the nodes that are being drained, or were set aside, sorted by name.
@@ -65,14 +65,14 @@ type Facts struct {
 	Groups Fact[[]vitals.Group]
 	// Kubernetes is unknown without access to the cluster's API.
 	Kubernetes Fact[Kubernetes]
-	// Copies has the latest backup and snapshot of each etcd cluster, sorted by name.
-	Copies []BackupTimes
+	// Backups has the latest backup and snapshot of each etcd cluster, sorted by name.
+	Backups []BackupTimes
 	// ZoneLoss has the impact of losing each availability zone.
 	ZoneLoss []zoneloss.Impact
-	// Serving has the certificate that each API server presents, sorted by group.
-	Serving []ServingCertificate
-	// Authority has the CA certificates that may sign the API servers' certificates.
-	Authority Fact[[]*x509.Certificate]
+	// ServingCertificates has the certificate that each API server presents, sorted by group.
+	ServingCertificates []ServingCertificate
+	// CACertificates has the CA certificates that may sign the API servers' certificates.
+	CACertificates Fact[[]*x509.Certificate]
 }
 
 // A Holder is the process that has the cluster's lease. It is zero if there is none.

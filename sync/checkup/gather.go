@@ -60,7 +60,7 @@ type Sources struct {
 type KubernetesAPI interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
 	System(ctx context.Context) (kube.System, error)
-	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 	Owners(ctx context.Context, pods []string) ([]string, error)
 }
 
@@ -86,7 +86,7 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		}
 	}
 	start(func() {
-		f.Control = gatherFact(ctx, func(ctx context.Context) (control ControlPlaneFacts, err error) {
+		f.ControlPlane = gatherFact(ctx, func(ctx context.Context) (control ControlPlaneFacts, err error) {
 			control.Status, control.Advice, err = s.Advise(ctx, planned.Input(c))
 			if err == nil && len(control.Status.Nodes) == 0 {
 				err = errors.New("there is no control plane yet")
@@ -98,15 +98,15 @@ func (s Sources) Gather(ctx context.Context, c desired.Cluster, without ...strin
 		f.Groups = gatherFact(ctx, func(ctx context.Context) ([]vitals.Group, error) { return s.Groups(ctx, c.Name) })
 	}, "instances", "templates", "launches")
 	start(func() {
-		f.Holder = gatherFact(ctx, func(ctx context.Context) (Holder, error) { return s.Holder(ctx, c) })
+		f.LeaseHolder = gatherFact(ctx, func(ctx context.Context) (Holder, error) { return s.Holder(ctx, c) })
 		f.Service = gatherFact(ctx, func(ctx context.Context) (Service, error) { return s.Service(ctx, c) }).Value
 	}, "lease")
 	start(func() { f.Kubernetes = s.gatherKubernetes(ctx) }, "kubernetes")
 	start(func() { f.Drains = s.gatherDrains(ctx, planned) }, drainsCheck)
-	start(func() { f.Copies = s.gatherBackups(ctx, planned) }, "backups")
-	start(func() { f.Serving = s.gatherServingCertificates(ctx, c, planned.State) }, "certificates")
+	start(func() { f.Backups = s.gatherBackups(ctx, planned) }, "backups")
+	start(func() { f.ServingCertificates = s.gatherServingCertificates(ctx, c, planned.State) }, "certificates")
 	start(func() {
-		f.Authority = gatherFact(ctx, func(ctx context.Context) ([]*x509.Certificate, error) { return s.Authority(ctx, c) })
+		f.CACertificates = gatherFact(ctx, func(ctx context.Context) ([]*x509.Certificate, error) { return s.Authority(ctx, c) })
 	}, "certificates")
 	all.Wait()
 	f.At = s.Now()

@@ -116,14 +116,14 @@ func TestCopiesAreFoundInStoresAndSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []BackupTimes{{Etcd: "main", Store: "s3://state/main", Backup: Fact[time.Time]{Value: moment.Add(-3 * time.Hour)}, Snapshot: Fact[time.Time]{Value: moment.Add(-time.Hour)}}}
-	if diff := cmp.Diff(want, got.Copies); diff != "" {
+	if diff := cmp.Diff(want, got.Backups); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestAReportReadsAsATable(t *testing.T) {
 	f := healthy(t)
-	f.Control.Value.Status.Nodes[1].Missing = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
+	f.ControlPlane.Value.Status.Nodes[1].FailedChecks = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
 	f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Roll}}
 	f.Kubernetes = Fact[Kubernetes]{Unknown: "there is no access to Kubernetes"}
 	var b strings.Builder

@@ -75,7 +75,7 @@ func checkLaunches(f Facts) []Finding {
 
 // latestActivity returns the group's scaling activity that ended last. It returns false if none has ended.
 func latestActivity(g vitals.Group) (vitals.Activity, bool) {
-	ended := slices.DeleteFunc(slices.Clone(g.Last), func(a vitals.Activity) bool { return a.Ended.IsZero() })
+	ended := slices.DeleteFunc(slices.Clone(g.RecentActivities), func(a vitals.Activity) bool { return a.Ended.IsZero() })
 	if len(ended) == 0 {
 		return vitals.Activity{}, false
 	}

@@ -52,8 +52,8 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 	// ZoneLoss is what the loss of each zone would cost. It has no effect on Healthy.
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
-	// Without are the checks that were left out on request.
-	Without []string `json:"without,omitempty"`
+	// SkippedChecks are the checks that were left out on request.
+	SkippedChecks []string `json:"without,omitempty"`
 }
 
 // withStatus returns the report with the cluster's status. It drops the zone loss table unless health is steady, because the
@@ -64,7 +64,7 @@ func (r Report) withStatus(s status.Status) Report {
 	if !s.Health.IsSteady() {
 		r.ZoneLoss = nil
 	}
-	if s.Health.NeedsAttention() && len(r.Without) == 0 {
+	if s.Health.NeedsAttention() && len(r.SkippedChecks) == 0 {
 		r.Healthy = false
 	}
 	return r
@@ -116,7 +116,7 @@ func Checks() []string {
 
 // RunChecks runs all checks on the facts, except those named in without. Every check that runs has at least one finding.
 func RunChecks(f Facts, without ...string) Report {
-	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, Without: without, ZoneLoss: f.ZoneLoss}
+	r := Report{Cluster: f.Cluster.Name, Region: f.Cluster.Region, At: f.At, Stopped: f.Stopped, SkippedChecks: without, ZoneLoss: f.ZoneLoss}
 	for _, c := range checks {
 		if slices.Contains(without, c.name) {
 			continue

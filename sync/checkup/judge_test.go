@@ -67,13 +67,13 @@ func healthy(t *testing.T) Facts {
 	var want []topology.Resource
 	f.Kubernetes.Value = Kubernetes{Nodes: map[string]kube.Node{}, System: kube.System{Version: "v1.36.3"}}
 	for _, report := range []string{"events", "main"} {
-		f.Control.Value.Status.Etcd = append(f.Control.Value.Status.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]etcdclient.Size{}})
+		f.ControlPlane.Value.Status.Etcd = append(f.ControlPlane.Value.Status.Etcd, etcdclient.Report{Cluster: quorum.Cluster{Name: report}, Leader: "a", Reasons: map[string]string{}, Sizes: map[string]etcdclient.Size{}})
 	}
 	add := func(group string, role topology.Role, instances ...string) {
 		g := topology.AutoScalingGroup{Name: group, Role: role, Template: "new", Min: len(instances), Max: len(instances), Zones: []string{"us-east-1a"}, Ownership: topology.Owned}
 		want = append(want, g)
 		live := vitals.Group{Ref: ref(group), Desired: len(instances), Version: "2", Versions: map[string]string{},
-			Last: []vitals.Activity{{Description: "Launching a new EC2 instance: " + instances[0], Began: moment.Add(-2 * time.Hour), Ended: moment.Add(-time.Hour)}}}
+			RecentActivities: []vitals.Activity{{Description: "Launching a new EC2 instance: " + instances[0], Began: moment.Add(-2 * time.Hour), Ended: moment.Add(-time.Hour)}}}
 		for _, id := range instances {
 			live.Versions[id] = "2"
 			f.State.Instances = append(f.State.Instances, topology.Instance{ID: id, Group: ref(group), Role: role, Template: "new", State: "running", Lifecycle: "InService", Healthy: true, Launched: moment.Add(-time.Hour)})
@@ -82,17 +82,17 @@ func healthy(t *testing.T) Facts {
 				for _, component := range kube.ControlPlaneComponents {
 					f.Kubernetes.Value.System.Pods = append(f.Kubernetes.Value.System.Pods, kube.Pod{Node: "node-" + id, Component: component, Critical: true})
 				}
-				f.Serving = append(f.Serving, ServingCertificate{Group: ref(group), Instance: id, Certificate: Fact[*x509.Certificate]{Value: serving}})
+				f.ServingCertificates = append(f.ServingCertificates, ServingCertificate{Group: ref(group), Instance: id, Certificate: Fact[*x509.Certificate]{Value: serving}})
 			}
 		}
 		f.Groups.Value = append(f.Groups.Value, live)
 	}
 	for _, letter := range []string{"a", "b", "c"} {
 		add("master-"+letter, topology.ControlPlane, "i-"+letter)
-		f.Control.Value.Status.Nodes = append(f.Control.Value.Status.Nodes, controlplane.Node{Group: ref("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: moment.Add(-time.Hour)})
-		for i := range f.Control.Value.Status.Etcd {
-			f.Control.Value.Status.Etcd[i].Members = append(f.Control.Value.Status.Etcd[i].Members, quorum.Member{Name: letter, Zone: "us-east-1" + letter, Health: quorum.Healthy})
-			f.Control.Value.Status.Etcd[i].Sizes[letter] = etcdclient.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
+		f.ControlPlane.Value.Status.Nodes = append(f.ControlPlane.Value.Status.Nodes, controlplane.Node{Group: ref("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: moment.Add(-time.Hour)})
+		for i := range f.ControlPlane.Value.Status.Etcd {
+			f.ControlPlane.Value.Status.Etcd[i].Members = append(f.ControlPlane.Value.Status.Etcd[i].Members, quorum.Member{Name: letter, Zone: "us-east-1" + letter, Health: quorum.Healthy})
+			f.ControlPlane.Value.Status.Etcd[i].Sizes[letter] = etcdclient.Size{File: 100 << 20, InUse: 90 << 20, Quota: 2 << 30}
 		}
 	}
 	add("nodes", topology.Worker, "i-1", "i-2")
@@ -108,9 +108,9 @@ func healthy(t *testing.T) Facts {
 	}
 	f.Cluster.Topology, f.State.Topology = topologyOf(t, want...), topologyOf(t, have...)
 	for _, name := range []string{"events", "main"} {
-		f.Copies = append(f.Copies, BackupTimes{Etcd: name, Store: "s3://state/backups/" + name, Backup: Fact[time.Time]{Value: moment.Add(-10 * time.Minute)}})
+		f.Backups = append(f.Backups, BackupTimes{Etcd: name, Store: "s3://state/backups/" + name, Backup: Fact[time.Time]{Value: moment.Add(-10 * time.Minute)}})
 	}
-	f.Authority.Value = []*x509.Certificate{authority}
+	f.CACertificates.Value = []*x509.Certificate{authority}
 	return f
 }
 
@@ -165,7 +165,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		change(&n)
 		f.Kubernetes.Value.Nodes[id] = n
 	}
-	main := func(f *Facts) *etcdclient.Report { return &f.Control.Value.Status.Etcd[1] }
+	main := func(f *Facts) *etcdclient.Report { return &f.ControlPlane.Value.Status.Etcd[1] }
 	for name, c := range map[string]struct {
 		spoil func(f *Facts)
 		want  string // a line of told; its first word is the worst there is
@@ -174,7 +174,7 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a change is forbidden": {func(f *Facts) {
 			f.Plan.Changes = []diff.Change{{Ref: ref("nodes"), Effect: diff.Forbid, Reason: condition.Of(condition.ManifestRefused, "why", "it would destroy")}}
 		}, "failure manifest autoscaling-group/nodes: the manifest asks for what is not allowed, so nothing is applied: it would destroy"},
-		"the lease is away":      {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, "unknown lease : the cluster's lease cannot be read, so nothing is changed: S3 is throttling"},
+		"the lease is away":      {func(f *Facts) { f.LeaseHolder.Unknown = "S3 is throttling" }, "unknown lease : the cluster's lease cannot be read, so nothing is changed: S3 is throttling"},
 		"it is paused":           {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, "warning manifest : it is paused: the sale"},
 		"a worker starts":        {func(f *Facts) { f.State.Instances[3].Lifecycle = "Pending" }, "failure instances nodes: 1 of 2 instances in service (i-1 is pending for 1 h)"},
 		"a worker is missing":    {func(f *Facts) { f.State.Instances = f.State.Instances[:4] }, "failure instances nodes: 1 of 2 instances in service"},
@@ -184,10 +184,10 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 			f.State.Instances = append(f.State.Instances, topology.Instance{ID: "i-9", State: "running", Role: topology.Bastion})
 		}, "warning instances i-9: it carries the cluster's tags and belongs to no group"},
 		"a volume is elsewhere": {func(f *Facts) {
-			f.Control.Value.Status.Nodes[1].Missing = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
+			f.ControlPlane.Value.Status.Nodes[1].FailedChecks = []condition.Condition{condition.Of(condition.VolumeNotAttached, "volume", "volume/b.etcd-main", "instance", "i-b")}
 		}, "failure control-plane master-b: volume/b.etcd-main is not attached to instance i-b yet (launched 1 h ago)"},
-		"the control plane is unknown":           {func(f *Facts) { f.Control = Fact[ControlPlaneFacts]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
-		"nobody has checked control-plane nodes": {func(f *Facts) { f.Control = Fact[ControlPlaneFacts]{} }, "unknown control-plane : nothing was found to check"},
+		"the control plane is unknown":           {func(f *Facts) { f.ControlPlane = Fact[ControlPlaneFacts]{Unknown: "nobody answers"} }, "unknown control-plane : how the control plane is: nobody answers"},
+		"nobody has checked control-plane nodes": {func(f *Facts) { f.ControlPlane = Fact[ControlPlaneFacts]{} }, "unknown control-plane : nothing was found to check"},
 		"a member is unhealthy": {func(f *Facts) {
 			main(f).Members[1].Health = quorum.Unhealthy
 			main(f).Reasons["b"] = "it has raised the alarm CORRUPT"
@@ -223,19 +223,21 @@ func TestWhatIsWrongIsFound(t *testing.T) {
 		"a kubelet is newer":                {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.37.0" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.37.0, newer than the API server's v1.36.3"},
 		"a kubelet is four versions behind": {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "v1.32.9" }) }, "failure kubernetes node-i-1: the kubelet is of version v1.32.9, more than 3 minor versions older than the API server's v1.36.3"},
 		"a version that nobody can read":    {func(f *Facts) { node(f, "i-1", func(n *kube.Node) { n.Version = "new" }) }, "unknown kubernetes node-i-1: the kubelet's version reads \"new\""},
-		"backups are late":                  {func(f *Facts) { f.Copies[1].Backup.Value = moment.Add(-3 * time.Hour) }, "warning backups main: the newest copy is 3 h old: a backup in s3://state/backups/main"},
-		"backups are days old":              {func(f *Facts) { f.Copies[1].Backup.Value = moment.AddDate(0, 0, -3) }, "failure backups main: the newest copy is 3 days old: a backup in s3://state/backups/main"},
-		"there is no backup":                {func(f *Facts) { f.Copies[1].Backup.Value = time.Time{} }, "failure backups main: there is no backup in s3://state/backups/main, and no snapshot of a volume"},
-		"backups cannot be listed":          {func(f *Facts) { f.Copies[1].Backup = Fact[time.Time]{Unknown: "AWS denied s3:ListBucket"} }, "unknown backups main: how old the newest copy is: AWS denied s3:ListBucket"},
-		"nobody knows an etcd cluster":      {func(f *Facts) { f.Copies = nil }, "unknown backups : nothing was found to check"},
-		"an API server is silent":           {func(f *Facts) { f.Serving[1].Certificate = Fact[*x509.Certificate]{Unknown: "connection refused"} }, "unknown certificates master-b: the certificate of the API server: connection refused"},
-		"a certificate ends":                {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.AddDate(0, 0, 20)) }, "warning certificates master-b: the API server's certificate ends in 20 days"},
-		"a certificate ends tomorrow":       {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.Add(30 * time.Hour)) }, "failure certificates master-b: the API server's certificate ends in 30 h"},
-		"a certificate has ended":           {func(f *Facts) { f.Serving[1].Certificate.Value = ending(moment.AddDate(0, 0, -2)) }, "failure certificates master-b: the API server's certificate ended 2 days ago"},
-		"an authority ends":                 {func(f *Facts) { f.At = authority.NotAfter.AddDate(0, 0, -100); f.Serving = nil }, "warning certificates kubernetes-ca: the authority 7 ends in 100 days"},
-		"the authority is unknown":          {func(f *Facts) { f.Authority = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: when the authority ends: AWS denied s3:GetObject"},
+		"backups are late":                  {func(f *Facts) { f.Backups[1].Backup.Value = moment.Add(-3 * time.Hour) }, "warning backups main: the newest copy is 3 h old: a backup in s3://state/backups/main"},
+		"backups are days old":              {func(f *Facts) { f.Backups[1].Backup.Value = moment.AddDate(0, 0, -3) }, "failure backups main: the newest copy is 3 days old: a backup in s3://state/backups/main"},
+		"there is no backup":                {func(f *Facts) { f.Backups[1].Backup.Value = time.Time{} }, "failure backups main: there is no backup in s3://state/backups/main, and no snapshot of a volume"},
+		"backups cannot be listed":          {func(f *Facts) { f.Backups[1].Backup = Fact[time.Time]{Unknown: "AWS denied s3:ListBucket"} }, "unknown backups main: how old the newest copy is: AWS denied s3:ListBucket"},
+		"nobody knows an etcd cluster":      {func(f *Facts) { f.Backups = nil }, "unknown backups : nothing was found to check"},
+		"an API server is silent": {func(f *Facts) {
+			f.ServingCertificates[1].Certificate = Fact[*x509.Certificate]{Unknown: "connection refused"}
+		}, "unknown certificates master-b: the certificate of the API server: connection refused"},
+		"a certificate ends":          {func(f *Facts) { f.ServingCertificates[1].Certificate.Value = ending(moment.AddDate(0, 0, 20)) }, "warning certificates master-b: the API server's certificate ends in 20 days"},
+		"a certificate ends tomorrow": {func(f *Facts) { f.ServingCertificates[1].Certificate.Value = ending(moment.Add(30 * time.Hour)) }, "failure certificates master-b: the API server's certificate ends in 30 h"},
+		"a certificate has ended":     {func(f *Facts) { f.ServingCertificates[1].Certificate.Value = ending(moment.AddDate(0, 0, -2)) }, "failure certificates master-b: the API server's certificate ended 2 days ago"},
+		"an authority ends":           {func(f *Facts) { f.At = authority.NotAfter.AddDate(0, 0, -100); f.ServingCertificates = nil }, "warning certificates kubernetes-ca: the authority 7 ends in 100 days"},
+		"the authority is unknown":    {func(f *Facts) { f.CACertificates = Fact[[]*x509.Certificate]{Unknown: "AWS denied s3:GetObject"} }, "unknown certificates kubernetes-ca: when the authority ends: AWS denied s3:GetObject"},
 		"somebody else signed": {func(f *Facts) {
-			_, f.Serving[1].Certificate.Value = certificatesFor(moment.AddDate(9, 0, 0), moment.AddDate(1, 0, 0))
+			_, f.ServingCertificates[1].Certificate.Value = certificatesFor(moment.AddDate(9, 0, 0), moment.AddDate(1, 0, 0))
 		}, "failure certificates master-b: the API server shows a certificate that no CA in the state store signed"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -270,12 +272,12 @@ func because(text string) condition.Condition {
 }
 
 func advised(a repair.Advice) func(*Facts) {
-	return func(f *Facts) { f.Control.Value.Advice = []repair.Advice{a} }
+	return func(f *Facts) { f.ControlPlane.Value.Advice = []repair.Advice{a} }
 }
 
 // fail makes a failed launch the last of a group, with another in progress.
 func fail(g *vitals.Group) {
-	g.Last = append(g.Last, vitals.Activity{Description: "Launching a new EC2 instance.", Message: "no capacity", Failed: true, Began: moment.Add(-2 * time.Minute), Ended: moment.Add(-time.Minute)},
+	g.RecentActivities = append(g.RecentActivities, vitals.Activity{Description: "Launching a new EC2 instance.", Message: "no capacity", Failed: true, Began: moment.Add(-2 * time.Minute), Ended: moment.Add(-time.Minute)},
 		vitals.Activity{Description: "Launching a new EC2 instance.", Began: moment})
 }
 
@@ -290,14 +292,14 @@ func TestChecksThatAreLeftOutFindNothingAndAreNamed(t *testing.T) {
 	f := healthy(t)
 	f.Kubernetes.Unknown = "there is no access to Kubernetes"
 	r := RunChecks(f, "kubernetes")
-	if !r.Healthy || !slices.Equal(r.Without, []string{"kubernetes"}) || !strings.Contains(r.SummaryLine(NoColor), "(without kubernetes)") {
+	if !r.Healthy || !slices.Equal(r.SkippedChecks, []string{"kubernetes"}) || !strings.Contains(r.SummaryLine(NoColor), "(without kubernetes)") {
 		t.Errorf("%v: %s", told(r), r.SummaryLine(NoColor))
 	}
 }
 
 func TestASnapshotIsACopyToo(t *testing.T) {
 	f := healthy(t)
-	f.Copies[0].Backup.Value, f.Copies[0].Snapshot.Value = moment.AddDate(0, 0, -3), moment.Add(-time.Hour)
+	f.Backups[0].Backup.Value, f.Backups[0].Snapshot.Value = moment.AddDate(0, 0, -3), moment.Add(-time.Hour)
 	if r := RunChecks(f); !r.Healthy || len(told(r)) > 0 {
 		t.Error(told(r))
 	}
@@ -306,7 +308,7 @@ func TestASnapshotIsACopyToo(t *testing.T) {
 func TestOnlyAnEtcdClusterWithoutALeaderPointsToTheStepsForLostQuorum(t *testing.T) {
 	for leader, want := range map[string]bool{"a": false, "": true} {
 		f := healthy(t)
-		etcd := &f.Control.Value.Status.Etcd[0]
+		etcd := &f.ControlPlane.Value.Status.Etcd[0]
 		etcd.Leader, etcd.Members[1].Health = leader, quorum.Unknown
 		if got := slices.ContainsFunc(RunChecks(f).Findings, func(f Finding) bool { return strings.Contains(f.Action, "#quorum-is-lost") }); got != want {
 			t.Errorf("leader %q: %t, want %t", leader, got, want)

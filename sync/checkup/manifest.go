@@ -10,11 +10,11 @@ import (
 
 // checkLease reports which process has the cluster's lease. If the lease is unreadable, no process can change the cluster.
 func checkLease(f Facts) []Finding {
-	if !f.Holder.Known() {
-		unseen := condition.Of(condition.LeaseUnreadable, "why", f.Holder.Unknown)
+	if !f.LeaseHolder.Known() {
+		unseen := condition.Of(condition.LeaseUnreadable, "why", f.LeaseHolder.Unknown)
 		return []Finding{unknownFinding("", unseen.String(), "").withCondition(unseen)}
 	}
-	return okFindings(cmp.Or(f.Holder.Value.Text, "no process is changing the cluster"))
+	return okFindings(cmp.Or(f.LeaseHolder.Value.Text, "no process is changing the cluster"))
 }
 
 // checkManifest checks that AWS matches the manifests, and reports what keeps them from being applied.

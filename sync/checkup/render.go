@@ -82,8 +82,8 @@ func (r Report) SummaryLine(paint Painter) string {
 	if len(counts) > 0 {
 		text += ": " + strings.Join(counts, ", ")
 	}
-	if len(r.Without) > 0 {
-		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.Without)), ", ") + ")"
+	if len(r.SkippedChecks) > 0 {
+		text += " (without " + strings.Join(slices.Sorted(slices.Values(r.SkippedChecks)), ", ") + ")"
 	}
 	return text
 }

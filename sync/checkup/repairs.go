@@ -10,11 +10,11 @@ import (
 // checkRepairs reports what is wrong with groups, by the same rules as the service. A problem that only an operator can repair
 // is a failure. One that AWS or Quorate is repairing is a warning.
 func checkRepairs(f Facts) []Finding {
-	if !f.Control.Known() {
-		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.Control.Unknown, "")}
+	if !f.ControlPlane.Known() {
+		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.ControlPlane.Unknown, "")}
 	}
 	var found []Finding
-	for _, a := range f.Control.Value.Advice {
+	for _, a := range f.ControlPlane.Value.Advice {
 		text := a.Reason.String()
 		who := string(a.Reason.Who)
 		if since := a.Reason.Since; !since.IsZero() {
@@ -24,7 +24,7 @@ func checkRepairs(f Facts) []Finding {
 			found = append(found, unknownFinding(a.Group.Name, text, "").withCondition(a.Reason))
 			continue
 		}
-		if a.Reason.Who.Person() {
+		if a.Reason.Who.IsPerson() {
 			found = append(found, failureFinding(a.Group.Name, text, "this waits for the "+who).withCondition(a.Reason))
 			continue
 		}

@@ -58,7 +58,7 @@ func (s Sources) buildStatus(ctx context.Context, f Facts) status.Status {
 func (f Facts) isServiceCurrent() bool {
 	service := f.Service
 	switch {
-	case !service.Running, service.Status.Sync == status.Synced, f.Holder.Value.ByCommand:
+	case !service.Running, service.Status.Sync == status.Synced, f.LeaseHolder.Value.ByCommand:
 		return false
 	case service.Paused != (f.Cluster.Policy.Paused != ""):
 		return false
@@ -68,8 +68,8 @@ func (f Facts) isServiceCurrent() bool {
 
 // expectedReport returns the report that a reconcile would have before its first step.
 func (f Facts) expectedReport() apply.Report {
-	report := apply.Report{Halted: f.Halted, Settling: f.listWaits()}
-	if seen := f.Control.Value.Status; f.Control.Known() && len(seen.Nodes) > 0 {
+	report := apply.Report{Halted: f.Halted, NotReady: f.listWaits()}
+	if seen := f.ControlPlane.Value.Status; f.ControlPlane.Known() && len(seen.Nodes) > 0 {
 		report.Status = &seen
 	}
 	for _, advice := range f.observedAdvice() {
@@ -81,10 +81,10 @@ func (f Facts) expectedReport() apply.Report {
 // unattendedReason returns what the cluster waits for while no process is working on it, so that it is not shown as
 // progressing. It is zero if a process is active, the cluster is paused, or a user must act anyway.
 func (f Facts) unattendedReason() condition.Condition {
-	if f.Service.Running || f.Holder.Value.Text != "" || f.Cluster.Policy.Paused != "" {
+	if f.Service.Running || f.LeaseHolder.Value.Text != "" || f.Cluster.Policy.Paused != "" {
 		return condition.Condition{}
 	}
-	waits := f.expectedReport().Waits()
+	waits := f.expectedReport().WaitReasons()
 	if slices.ContainsFunc(waits, condition.Condition.NeedsPerson) {
 		return condition.Condition{}
 	}

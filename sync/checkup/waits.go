@@ -28,16 +28,16 @@ func (f Facts) listWaits() []condition.Condition {
 
 // leaseWaits returns a condition if the lease cannot be read. No process can take the lease then, so nothing can change.
 func (f Facts) leaseWaits() []condition.Condition {
-	if f.Holder.Unknown == "" {
+	if f.LeaseHolder.Unknown == "" {
 		return nil
 	}
-	return []condition.Condition{condition.Of(condition.LeaseUnreadable, "why", f.Holder.Unknown)}
+	return []condition.Condition{condition.Of(condition.LeaseUnreadable, "why", f.LeaseHolder.Unknown)}
 }
 
 // deletionWaits returns a condition for each foreign resource that blocks the deletion of the cluster.
 func (f Facts) deletionWaits() (all []condition.Condition) {
 	for _, l := range f.State.Leftovers {
-		if l.InTheWay && !f.Plan.Empty() {
+		if l.BlocksDeletion && !f.Plan.Empty() {
 			all = append(all, condition.Of(condition.DeletionBlocked, "leftovers", string(l.Kind)+" "+l.ID+": "+l.Reason, "then", "the deletion can finish"))
 		}
 	}
@@ -47,7 +47,7 @@ func (f Facts) deletionWaits() (all []condition.Condition) {
 // observedAdvice returns the repair advice, except for groups that could not be observed. Those are reported once, for the
 // whole control plane.
 func (f Facts) observedAdvice() []repair.Advice {
-	return slices.DeleteFunc(slices.Clone(f.Control.Value.Advice), func(a repair.Advice) bool { return a.Reason.IsUnobservable() })
+	return slices.DeleteFunc(slices.Clone(f.ControlPlane.Value.Advice), func(a repair.Advice) bool { return a.Reason.IsUnobservable() })
 }
 
 // hasAdvice reports whether the repair advice already covers the group.
@@ -61,11 +61,11 @@ func (f Facts) controlPlaneWaits() []condition.Condition {
 	if len(topology.ControlPlaneGroups(f.State.Topology)) == 0 {
 		return nil
 	}
-	if f.Control.Unknown != "" {
-		return []condition.Condition{condition.Of(condition.ControlPlaneNoAnswer, "why", f.Control.Unknown)}
+	if f.ControlPlane.Unknown != "" {
+		return []condition.Condition{condition.Of(condition.ControlPlaneNoAnswer, "why", f.ControlPlane.Unknown)}
 	}
 	var all []condition.Condition
-	for _, n := range f.Control.Value.Status.Nodes {
+	for _, n := range f.ControlPlane.Value.Status.Nodes {
 		switch {
 		case n.Ready() || !f.existsInAWS(n.Group) || f.hasAdvice(n.Group): // a group that does not exist yet is reported as a pending change
 		case !n.IsUnobservable():
@@ -193,10 +193,10 @@ func (f Facts) countUpdatedInstances(controlPlane bool) (done, total int) {
 // message. If the gate refuses, the reason is returned as refusal and is not part of the text.
 func (f Facts) describeGate() (text string, refusal condition.Condition) {
 	next := slices.IndexFunc(f.Steps, func(s order.Step) bool { return s.Zone != "" && len(s.Change.Old) > 0 })
-	if next < 0 || f.Control.Unknown != "" {
+	if next < 0 || f.ControlPlane.Unknown != "" {
 		return "", refusal
 	}
-	verdict := f.Control.Value.Status.CheckRemoval(f.Steps[next].Change.Ref)
+	verdict := f.ControlPlane.Value.Status.CheckRemoval(f.Steps[next].Change.Ref)
 	zone := f.Steps[next].Zone
 	switch verdict.Answer {
 	case quorum.Proceed:
@@ -228,8 +228,8 @@ func (f Facts) describeSteps() string {
 func (f Facts) pendingChangeWaits() []condition.Condition {
 	switch changes := f.describeSteps(); {
 	case changes == "", f.Cluster.Policy.Paused != "", f.Unconfirmed.Code != "":
-	case f.Holder.Value.Text != "":
-		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", f.Holder.Value.Text)}
+	case f.LeaseHolder.Value.Text != "":
+		return []condition.Condition{condition.Of(condition.ChangesAtWork, "changes", changes, "holder", f.LeaseHolder.Value.Text)}
 	case f.Service.Running:
 		return []condition.Condition{condition.Of(condition.ChangesToCome, "changes", changes)}
 	}

@@ -35,7 +35,7 @@ func calm(t *testing.T) Facts {
 	}
 	for _, letter := range []string{"a", "b", "c"} {
 		add("master-"+letter, topology.ControlPlane, "i-"+letter)
-		f.Control.Value.Status.Nodes = append(f.Control.Value.Status.Nodes, controlplane.Node{Group: ref("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: moment.Add(-time.Hour)})
+		f.ControlPlane.Value.Status.Nodes = append(f.ControlPlane.Value.Status.Nodes, controlplane.Node{Group: ref("master-" + letter), Zone: "us-east-1" + letter, Instance: "i-" + letter, Launched: moment.Add(-time.Hour)})
 	}
 	add("nodes", topology.Worker, "i-1", "i-2")
 	made, err := topology.New(groups...)
@@ -51,7 +51,7 @@ func (f *Facts) toRoll(group string) {
 	change := diff.Change{Ref: ref(group), Effect: diff.Roll}
 	for _, m := range f.State.Instances {
 		if m.Group == ref(group) {
-			change.Old = append(change.Old, diff.OldInstance{Instance: m, Why: "made from an older template"})
+			change.Old = append(change.Old, diff.OldInstance{Instance: m, Reason: "made from an older template"})
 		}
 	}
 	f.Plan.Changes = append(f.Plan.Changes, change)
@@ -63,7 +63,7 @@ func (f *Facts) toRoll(group string) {
 }
 
 func (f *Facts) notBack(launched time.Duration, sentences ...string) {
-	m := &f.Control.Value.Status.Nodes[1]
+	m := &f.ControlPlane.Value.Status.Nodes[1]
 	m.Launched = moment.Add(-launched)
 	for _, s := range sentences {
 		m.NotReady = append(m.NotReady, awsWait(s))
@@ -92,7 +92,7 @@ func draining(change func(*Drain)) func(*Facts) {
 
 // waitsOf is all that a status is told to wait for.
 func waitsOf(f Facts) []condition.Condition {
-	all := f.expectedReport().Waits()
+	all := f.expectedReport().WaitReasons()
 	if why := f.unattendedReason(); why.Code != "" && len(all) == 0 {
 		return []condition.Condition{why}
 	}
@@ -112,7 +112,7 @@ func TestWorkThatNoProcessDoesIsNotInProgress(t *testing.T) {
 	}{
 		"no process":    {func(*Facts) {}, condition.ServiceNotRunning},
 		"the service":   {func(f *Facts) { f.Service.Running = true }, ""},
-		"quorate apply": {func(f *Facts) { f.Holder.Value.Text = "quorate apply" }, ""},
+		"quorate apply": {func(f *Facts) { f.LeaseHolder.Value.Text = "quorate apply" }, ""},
 		"a pause":       {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, ""},
 	} {
 		f := calm(t)
@@ -134,7 +134,7 @@ func TestTheServicesSyncCountsWhileItIsAboutTheSameManifests(t *testing.T) {
 		"it is dead":            {func(f *Facts) { f.Service.Running = false }, false},
 		"it found no change":    {func(f *Facts) { f.Service.Status.Sync = status.Synced }, false},
 		"it misses a pause":     {func(f *Facts) { f.Cluster.Policy.Paused = "the sale" }, false},
-		"quorate apply is busy": {func(f *Facts) { f.Holder.Value.ByCommand = true }, false},
+		"quorate apply is busy": {func(f *Facts) { f.LeaseHolder.Value.ByCommand = true }, false},
 	} {
 		f := Facts{Digest: "1", Service: Service{Running: true, Stored: status.Stored{Digest: "1", Status: status.Status{Sync: status.Blocked}}}}
 		if c.happens(&f); f.isServiceCurrent() != c.want {
@@ -146,7 +146,7 @@ func TestTheServicesSyncCountsWhileItIsAboutTheSameManifests(t *testing.T) {
 const giveAccess = "give access to AWS and to etcd (--keys-from-state and access to Kubernetes, or --proxy), or try again in a moment"
 
 func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
-	stuck := kube.Obstacle{Budget: "shop/web", Pods: []string{"shop/web-1"}, Never: true, Reason: "it wants 2 of 2 pods healthy at all times"}
+	stuck := kube.DrainBlocker{Budget: "shop/web", Pods: []string{"shop/web-1"}, Permanent: true, Reason: "it wants 2 of 2 pods healthy at all times"}
 	for name, c := range map[string]struct {
 		happens func(*Facts)
 		want    []shownWait
@@ -162,45 +162,45 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 				Action: "instance i-b is not ready after 15 min; read its boot log: aws ec2 get-console-output --latest --instance-id i-b"},
 		}},
 		"a control-plane node has no instance": {func(f *Facts) {
-			f.Control.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}
+			f.ControlPlane.Value.Status.Nodes[1] = controlplane.Node{Group: ref("master-b"), Zone: "us-east-1b", NotReady: []condition.Condition{condition.Of(condition.InstancesMiscounted, "group", ref("master-b"), "count", 0)}}
 		}, []shownWait{{What: "control plane in us-east-1b: autoscaling-group/master-b has 0 instances instead of one", Who: condition.AWS, Action: "see the group's recent activity: quorate check"}}},
 		"a roll has halted": {func(f *Facts) {
 			f.notBack(time.Hour, "member b of etcd main is unhealthy")
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: awsWait("halted: us-east-1b did not recover").WithActor(condition.Author).WithSince(moment.Add(-time.Hour))}}
+			f.ControlPlane.Value.Advice = []repair.Advice{{Verb: repair.Wait, Group: ref("master-b"), Reason: awsWait("halted: us-east-1b did not recover").WithActor(condition.Author).WithSince(moment.Add(-time.Hour))}}
 		}, []shownWait{{What: "halted: us-east-1b did not recover", Since: moment.Add(-time.Hour), Who: condition.Author}}},
 		"quorate is about to repair it": {func(f *Facts) {
-			f.Control.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: awsWait("volume/b is still attached to instance i-0: it is detached").WithActor(condition.Service).WithPeriod(time.Time{}, moment.Add(time.Minute))}}
+			f.ControlPlane.Value.Advice = []repair.Advice{{Verb: repair.Detach, Group: ref("master-b"), Reason: awsWait("volume/b is still attached to instance i-0: it is detached").WithActor(condition.Service).WithPeriod(time.Time{}, moment.Add(time.Minute))}}
 		}, []shownWait{{What: "volume/b is still attached to instance i-0: it is detached", Until: moment.Add(time.Minute), Who: condition.Service}}},
 		"several versions are to go": {func(f *Facts) {
-			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Of: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
+			f.Plan.UpgradeStep = &diff.UpgradeStep{Number: 1, Total: 2, Version: "1.35.4", Next: []string{"1.36.3"}}
 		}, []shownWait{
 			{What: "Kubernetes upgrades one minor version at a time: upgrade step 1 of 2: 1.35.4 now, then 1.36.3", Who: condition.Service},
 		}},
-		"nobody can look": {func(f *Facts) { f.Control.Unknown = "AWS is throttling" }, []shownWait{
+		"nobody can look": {func(f *Facts) { f.ControlPlane.Unknown = "AWS is throttling" }, []shownWait{
 			{What: "the control plane cannot be observed: AWS is throttling", Who: condition.Operator, Action: giveAccess},
 		}},
 		"nobody can ask etcd": {func(f *Facts) {
-			for i := range f.Control.Value.Status.Nodes { // which are old enough to have had their time
-				n := &f.Control.Value.Status.Nodes[i]
+			for i := range f.ControlPlane.Value.Status.Nodes { // which are old enough to have had their time
+				n := &f.ControlPlane.Value.Status.Nodes[i]
 				n.NotReady = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", n.Zone[9:], "etcd", "main", "why", ": no route to host")}
-				f.Control.Value.Advice = append(f.Control.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).WithSubject(n.Group)})
+				f.ControlPlane.Value.Advice = append(f.ControlPlane.Value.Advice, repair.Advice{Verb: repair.Wait, Group: n.Group, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.NotReady[0]).WithSubject(n.Group)})
 			}
 		}, []shownWait{
 			{What: "the control plane cannot be observed: the health of member a of etcd main is unknown: no route to host", Who: condition.Operator, Action: giveAccess},
 		}},
 		"pods end": {draining(func(*Drain) {}), []shownWait{{What: "the drain of node node-1: its pods are terminating", Since: moment.Add(-10 * time.Minute), Who: condition.Service}}},
-		"a budget blocks for ever": {draining(func(d *Drain) { d.Obstacles, d.Owners = []kube.Obstacle{stuck}, []string{"Deployment/web"} }), []shownWait{
+		"a budget blocks for ever": {draining(func(d *Drain) { d.Blockers, d.Owners = []kube.DrainBlocker{stuck}, []string{"Deployment/web"} }), []shownWait{
 			{What: "the drain of node node-1 is blocked by PodDisruptionBudget shop/web (pods shop/web-1): it wants 2 of 2 pods healthy at all times", Since: moment.Add(-10 * time.Minute),
 				Who: "Deployment/web", Action: "let its owner run more pods, or allow one to be unavailable"},
 		}},
 		"a pod that nobody makes again": {draining(func(d *Drain) {
-			d.Obstacles = []kube.Obstacle{{Pods: []string{"shop/lonely"}, Never: true, Reason: "no controller would recreate it elsewhere"}}
+			d.Blockers = []kube.DrainBlocker{{Pods: []string{"shop/lonely"}, Permanent: true, Reason: "no controller would recreate it elsewhere"}}
 		}), []shownWait{{What: "the drain of node node-1 is blocked by pod shop/lonely: no controller would recreate it elsewhere", Since: moment.Add(-10 * time.Minute), Who: condition.Operator, Action: "let its owner move or delete the pod"}}},
 		"a drain that ends by force": {func(f *Facts) {
 			draining(func(*Drain) {})(f)
 			f.Cluster.Rolling = map[topology.Ref]topology.RollingUpdate{ref("nodes"): {ForceAfter: time.Hour}}
 		}, []shownWait{{What: "the drain of node node-1: its pods are terminating; then it is drained by force (quorate.dev/drain-force-after)", Since: moment.Add(-10 * time.Minute), Until: moment.Add(50 * time.Minute), Who: condition.Service}}},
-		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.SetAside = time.Time{}, true }), []shownWait{
+		"a node that was set aside": {draining(func(d *Drain) { d.Node.Draining, d.Node.DrainPostponed = time.Time{}, true }), []shownWait{
 			{What: "the drain of node node-1 is postponed, and other nodes go first: pods could not be evicted", Who: condition.Service},
 		}},
 		"workers that start": {func(f *Facts) {
@@ -214,11 +214,11 @@ func TestWhatIsWaitedForIsSaidWithWhoCanUnblockIt(t *testing.T) {
 		"only changes": {func(f *Facts) { f.Steps = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}} }, []shownWait{
 			{What: "1 change is to be made: autoscaling-group/nodes; no service is running for this cluster", Who: condition.Operator, Action: "start the service, or run quorate apply"},
 		}},
-		"the bucket is away": {func(f *Facts) { f.Holder.Unknown = "S3 is throttling" }, []shownWait{
+		"the bucket is away": {func(f *Facts) { f.LeaseHolder.Unknown = "S3 is throttling" }, []shownWait{
 			{What: "the cluster's lease cannot be read, so nothing is changed: S3 is throttling", Who: condition.Operator, Action: "make its lease in the state store readable: docs/reference/iam-permissions.md"},
 		}},
 		"somebody is at work": {func(f *Facts) {
-			f.Steps, f.Holder.Value.Text = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"
+			f.Steps, f.LeaseHolder.Value.Text = []order.Step{{Change: diff.Change{Ref: ref("nodes"), Effect: diff.InPlace}}, {}}, "quorate apply on a (process 4711) holds the lease"
 		}, []shownWait{{What: "2 changes are to be made, first autoscaling-group/nodes; quorate apply on a (process 4711) holds the lease", Who: condition.Service}}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -244,7 +244,7 @@ func TestARollTellsHowFarItIsAndWhatTheGateSays(t *testing.T) {
 	if !strings.HasPrefix(got[0].String(), "control plane: 1 of 3 instances are up to date; cannot replace us-east-1b: ") {
 		t.Errorf("%q", got[0].String()) // no standing of any etcd cluster was taken here, so the gate is shut
 	}
-	if !got[0].Who.Person() || got[0].Remedy() == "" {
+	if !got[0].Who.IsPerson() || got[0].Remedy() == "" {
 		t.Errorf("time does not open the gate, and %s is to do %q", got[0].Who, got[0].Remedy())
 	}
 	if got[1].String() != "workers: 0 of 2 instances are up to date" || len(got) != 2 {
@@ -270,8 +270,8 @@ func (k fakeKubernetes) Nodes(context.Context) (map[string]kube.Node, error) {
 
 func (fakeKubernetes) System(context.Context) (kube.System, error) { return kube.System{}, nil }
 
-func (fakeKubernetes) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
-	return [][]kube.Obstacle{{{Pods: []string{"shop/" + groups[0].Nodes[0].Name}}}}, nil
+func (fakeKubernetes) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
+	return [][]kube.DrainBlocker{{{Pods: []string{"shop/" + groups[0].Nodes[0].Name}}}}, nil
 }
 
 func (fakeKubernetes) Owners(_ context.Context, pods []string) ([]string, error) {
@@ -284,20 +284,20 @@ func TestDrainsAreGatheredWithTheirOwners(t *testing.T) {
 	if len(got) != 1 || got[0].Node.Name != "one" || got[0].Group != ref("nodes") || !slices.Equal(got[0].Owners, []string{"Deployment/one"}) {
 		t.Errorf("drains: %+v", got)
 	}
-	if got = (Sources{Kubernetes: fakeKubernetes{errors.New("it is down")}}).gatherDrains(t.Context(), planned); got[0].Unseen != "it is down" {
+	if got = (Sources{Kubernetes: fakeKubernetes{errors.New("it is down")}}).gatherDrains(t.Context(), planned); got[0].ReadError != "it is down" {
 		t.Errorf("drains: %+v", got)
 	}
 }
 
 func TestWhatDrainsIsMissedOnlyWhereKubernetesCouldTell(t *testing.T) {
 	f := calm(t)
-	f.Drains = []Drain{{Unseen: "no route to host"}}
+	f.Drains = []Drain{{ReadError: "no route to host"}}
 	unseen := func(c condition.Condition) bool { return c.Code == condition.DrainNotObserved }
 	if all := waitsOf(f); !slices.ContainsFunc(all, unseen) {
 		t.Errorf("nobody says that Kubernetes does not answer: %v", all)
 	}
-	for i := range f.Control.Value.Status.Nodes {
-		f.Control.Value.Status.Nodes[i].NotReady = []condition.Condition{awsWait("it boots")}
+	for i := range f.ControlPlane.Value.Status.Nodes {
+		f.ControlPlane.Value.Status.Nodes[i].NotReady = []condition.Condition{awsWait("it boots")}
 	}
 	if all := waitsOf(f); slices.ContainsFunc(all, unseen) || len(all) == 0 {
 		t.Errorf("of a control plane that boots it is said: %v", all)

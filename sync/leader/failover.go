@@ -140,7 +140,7 @@ func (m *monitor) isQuiet() bool {
 	if m.hasStandby() || m.storeFailures > 0 {
 		return false
 	}
-	return m.term.State.Err() == nil && time.Now().Before(m.term.lease.Until())
+	return m.term.State.Err() == nil && time.Now().Before(m.term.lease.Deadline())
 }
 
 // runRound reads the standbys' reports and checks the state store. It returns the reason to resign, or nil to keep leading.
@@ -185,7 +185,7 @@ func (m *monitor) recordStoreFailure(ctx context.Context, err error) error {
 		m.term.elector.cfg.Log.Warn("cannot use the state store", "error", err)
 	}
 	// A lease that is still being renewed would block a standby forever. With an expired lease there is nothing to hand over.
-	renewed := time.Now().Before(m.term.lease.Until())
+	renewed := time.Now().Before(m.term.lease.Deadline())
 	m.storeFailures++
 	if m.storeFailures >= roundsWithoutStore && (renewed || m.hasStandby()) {
 		return fmt.Errorf("the state store cannot be used: %w", err)

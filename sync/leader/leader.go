@@ -170,8 +170,8 @@ func (e *Elector) acquireLease(ctx context.Context, onWait func(lease.Record, ti
 	holder.Secret = e.Web.secret
 	holder.Web = advertisedAddress(ctx, e.cfg.WebAddress)
 	holder.Webhooks = advertisedAddress(ctx, e.cfg.WebhookAddress)
-	claim := lease.Claim{Of: "the leader", Holder: holder, Time: e.cfg.LeaseTime, Now: e.cfg.Now, Waits: onWait, Admit: e.delayAcquire}
-	return lease.Take(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
+	claim := lease.Claim{Subject: "the leader", Holder: holder, Duration: e.cfg.LeaseTime, Now: e.cfg.Now, OnWait: onWait, Admit: e.delayAcquire}
+	return lease.Acquire(ctx, kopsstore.Note{Notes: e.notes, Key: e.Folder() + "leader.json"}, claim)
 }
 
 // stepDown ends the term. If next is set, the following term starts with it.

@@ -140,7 +140,7 @@ func (e *election) checkOneWriter() {
 	defer e.mu.Unlock()
 	var writers []string
 	for _, s := range e.services {
-		if held, err := s.Lease(); err == nil && time.Now().Before(held.Until()) {
+		if held, err := s.Lease(); err == nil && time.Now().Before(held.Deadline()) {
 			writers = append(writers, s.name)
 		}
 	}

@@ -22,14 +22,14 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 	}
 	destructive := slices.DeleteFunc(slices.Clone(planned.Plan.Changes), func(c diff.Change) bool { return !c.Destroys() })
 	decision := req.Source.EvaluateRules(ctx, promotion.Request{
-		Cluster:   req.Cluster.Name,
-		Digest:    req.Cluster.Digest,
-		Commit:    req.Commit,
-		Risk:      planned.Plan.Risk(),
-		Risks:     slices.Sorted(maps.Keys(planned.Plan.Risks())),
-		Destroys:  len(destructive),
-		Resources: planned.State.Topology.Len(),
-		Ends:      planned.Plan.IsTeardown(),
+		Cluster:        req.Cluster.Name,
+		Digest:         req.Cluster.Digest,
+		Commit:         req.Commit,
+		Risk:           planned.Plan.Risk(),
+		Risks:          slices.Sorted(maps.Keys(planned.Plan.Risks())),
+		DestroyCount:   len(destructive),
+		Resources:      planned.State.Topology.Len(),
+		DeletesCluster: planned.Plan.IsTeardown(),
 	})
 	return &decision
 }
@@ -40,7 +40,7 @@ func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outc
 	why, transient := describePromotionProblem(r)
 	hasFailed := slices.Contains([]status.Outcome{status.OutcomeLocked, status.OutcomeError, status.OutcomeRefused, status.OutcomeFailed}, s.Reconcile.Outcome)
 	return promotion.Outcome{
-		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: s.Reconcile.PlanDone, Converged: s.Converged, Trouble: why, Transient: transient,
+		Cluster: c.Name, Digest: c.Digest, Commit: commit, Applied: s.Reconcile.PlanDone, Converged: s.Converged, UnhealthyReason: why, Transient: transient,
 		Halted: hasFailed || s.Reconcile.Stuck,
 	}
 }

@@ -42,7 +42,7 @@ func checkSteady(r Result) error {
 	switch p := r.Planned; {
 	case !p.compared, p.Stopped(), p.restore.isActive(), r.Report.Acted():
 		return errors.New("it is stopped, or being changed")
-	case p.Drift == nil || !p.Drift.Known || p.Drift.SaveError != "":
+	case p.Drift == nil || !p.Drift.PreviouslyApplied || p.Drift.SaveError != "":
 		return errors.New("its manifests are not on record as applied")
 	case p.imageWait.Code != "", len(p.State.Facts.RetiredVolumes) > 0, len(r.Report.Maintenance.Actions) > 0, r.Report.Maintenance.Postponed.Code != "":
 		return errors.New("something is due at a later time")

@@ -82,7 +82,7 @@ func (m *Memo) matches(req Request) bool {
 // firstFreshness returns the cheapest freshness level that is worth trying for this reconcile.
 func (m *Memo) firstFreshness(req Request, now time.Time) awsapi.Freshness {
 	switch {
-	case m.responses == nil, !req.Waited, req.Skip != nil, m.configuration.isExpired(now, configurationMaxAge, configurationMaxUses):
+	case m.responses == nil, !req.IsFollowUp, req.Skip != nil, m.configuration.isExpired(now, configurationMaxAge, configurationMaxUses):
 		return awsapi.FreshAll
 	case m.instances.isExpired(now, instancesMaxAge, instancesMaxUses):
 		return max(m.nextFreshness, awsapi.FreshInstances)
@@ -190,7 +190,7 @@ func (a *cachedAttempt) mayWrite(mode Mode) bool {
 func (r *Reconciler) notifyListeners(result Result) {
 	r.cfg.OnPlan(result.Planned)
 	for _, o := range result.Report.Outcomes {
-		if o.Behind.IsZero() || o.Acted {
+		if o.BlockedBy.IsZero() || o.Acted {
 			r.cfg.OnStep(result.Planned.Cluster.Name, o)
 		}
 	}
@@ -221,7 +221,7 @@ func (m *Memo) update(r Result, freshness, needs awsapi.Freshness, changed awsap
 	why := r.Status.SyncReason()
 	m.unchanged++
 	// Only AWS and state changes count as progress. An eviction that a disruption budget keeps refusing does not.
-	if changed.AWS || changed.State || !why.Same(m.lastReason) {
+	if changed.AWS || changed.State || !why.HasSameCodeAndSubject(m.lastReason) {
 		m.lastReason = why
 		m.unchanged = 0
 	}
@@ -241,14 +241,14 @@ func waitsForInstances(r Result) bool {
 	if r.Report.State() != apply.Waiting || !r.Status.Operation.InFlight || r.Planned.incomplete {
 		return false
 	}
-	if report := r.Planned.Drift; report != nil && report.Known {
+	if report := r.Planned.Drift; report != nil && report.PreviouslyApplied {
 		hasDrift := report.CountCorrections()+r.Planned.countReportedDrift() > 0
 		if hasDrift || r.Planned.Plan.Empty() {
 			return false // the manifests are already applied, so this is not the rollout of a commit
 		}
 	}
 	return !slices.ContainsFunc(r.Report.Outcomes, func(o apply.Outcome) bool {
-		stepRan := o.Behind.IsZero() || o.Acted
+		stepRan := o.BlockedBy.IsZero() || o.Acted
 		return o.Effect != diff.Roll && stepRan || slices.Contains(configurationWaits, o.Reason.Code)
 	})
 }

@@ -21,9 +21,9 @@ type rehearsing struct {
 	rehearsals int
 }
 
-func (r *rehearsing) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (r *rehearsing) DryRunDrain(_ context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
 	r.rehearsals++
-	return make([][]kube.Obstacle, len(groups)), nil
+	return make([][]kube.DrainBlocker, len(groups)), nil
 }
 
 const (

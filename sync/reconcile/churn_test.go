@@ -33,7 +33,7 @@ type churn struct {
 	counts     map[string]int
 }
 
-// workloads are critical or not, and have a pod that never works or not.
+// churnWorkloads are critical or not, and have a pod that never works or not.
 var churnWorkloads = []struct {
 	name             string
 	replicas         int

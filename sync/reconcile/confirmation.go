@@ -85,7 +85,7 @@ func (p *Planned) reviewHalts() {
 	p.endedHalts = map[topology.Ref]repair.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
 		halt := repair.ParseMarks(p.State.Facts.Marks[group]).Halt
-		if !halt.Set() || !p.compared {
+		if !halt.IsSet() || !p.compared {
 			continue
 		}
 		if controlplane.HasFix(p.Cluster.Topology, group, halt) || p.confirmations.Add(controlplane.RetryHalt(p.confirmations.Scope, group, halt)).Confirmed {
@@ -97,7 +97,7 @@ func (p *Planned) reviewHalts() {
 // Halted reports whether a rollout has halted, and neither the manifests nor a confirmation resume it.
 func (p Planned) Halted() bool {
 	for group, tags := range p.State.Facts.Marks {
-		if repair.ParseMarks(tags).Halt.Set() && !p.endedHalts[group].Set() {
+		if repair.ParseMarks(tags).Halt.IsSet() && !p.endedHalts[group].IsSet() {
 			return true
 		}
 	}

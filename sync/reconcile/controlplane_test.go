@@ -97,8 +97,8 @@ func TestLeadersGoLastAndLeadNoMoreWhenTheyGo(t *testing.T) {
 			t.Errorf("the plan says %v, want %v", got, want)
 		}
 		last := n.last.Planned.Steps[slices.IndexFunc(n.last.Planned.Steps, func(s order.Step) bool { return s.Zone == "us-east-1a" })]
-		if !strings.Contains(last.Why, "it leads etcd events and main") {
-			t.Errorf("the plan says of the leader %q", last.Why)
+		if !strings.Contains(last.OrderReason, "it leads etcd events and main") {
+			t.Errorf("the plan says of the leader %q", last.OrderReason)
 		}
 		n.until("the roll is done", 2*time.Hour, n.well)
 		n.sim.check(t, "us-east-1b", "us-east-1c", "us-east-1a")

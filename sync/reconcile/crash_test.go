@@ -135,7 +135,7 @@ func (l *life) RoundTrip(request *http.Request) (response *http.Response, err er
 func (l *life) clients(t testing.TB, region string, guard awsapi.Guard) awsapi.Clients {
 	t.Helper()
 	clients, err := awsapi.Load(t.Context(), awsapi.Options{
-		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, OnAnswer: l.calls.add,
+		Region: region, Guard: guard, External: true, HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, OnResponse: l.calls.add,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -203,7 +203,7 @@ func (w *world) FinishRestore(context.Context, etcdclient.Cluster, keysample.Sam
 
 // access reaches the life's region, and the world.
 func (l *life) access(w *world) access.Config {
-	return access.Config{OnAnswer: l.calls.add, Environment: access.Environment{
+	return access.Config{OnResponse: l.calls.add, Environment: access.Environment{
 		HTTP: &http.Client{Transport: l}, MaxBackoff: awsapi.NoBackoff, Kops: w, Etcd: w, Channel: l.fetchChannel,
 		Kubernetes: func() apply.Nodes { return w.nodes },
 	}}

@@ -203,7 +203,7 @@ func (p Planned) ReportedDrift() condition.Condition {
 	if p.countReportedDrift() == 0 {
 		return condition.Condition{}
 	}
-	return p.Drift.Why(p.Cluster.Name).WithSince(p.Drift.Oldest())
+	return p.Drift.Condition(p.Cluster.Name).WithSince(p.Drift.Oldest())
 }
 
 // countReportedDrift counts the drifted fields that wait for a commit or a confirmation.

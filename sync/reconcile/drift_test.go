@@ -26,7 +26,9 @@ func newWatch(t *testing.T, manifest string) *scenario {
 	return n
 }
 
-func (n *scenario) known() bool { return n.last.Planned.Drift != nil && n.last.Planned.Drift.Known }
+func (n *scenario) known() bool {
+	return n.last.Planned.Drift != nil && n.last.Planned.Drift.PreviouslyApplied
+}
 
 // found are the fields that drifted, as the last reconcile saw them.
 func (n *scenario) found() []string {

@@ -40,7 +40,7 @@ func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
 	c := req.Cluster
 	known := &result.Planned.restore
-	sighting := restore.ProbeResult{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), Given: c.Policy.Confirm}
+	sighting := restore.ProbeResult{ClusterID: r.recordQuorum(c, *result), At: result.Planned.At, QuorumSeen: r.lastQuorum(c), ConfirmationIDs: c.Policy.Confirm}
 	isWritable := req.Lease != nil && !r.cfg.PlanOnly && result.Mode != PlanOnly
 	if !isWritable || result.Report.Status == nil || !known.loaded {
 		return

@@ -29,10 +29,10 @@ func firstPlan(t *testing.T, follows, instance string) Planned {
 func TestAConfirmationOutlivesAutoscaling(t *testing.T) {
 	before, after := firstPlan(t, topology.LatestVersion, "i-1"), firstPlan(t, topology.LatestVersion, "i-2")
 	reviewFirstPlan(before)
-	after.confirmations.Given = []string{before.Confirmations()[0].ID}
+	after.confirmations.ConfirmationIDs = []string{before.Confirmations()[0].ID}
 	reviewFirstPlan(after)
 	if request := after.Confirmations()[0]; !request.Confirmed {
-		t.Errorf("%q does not confirm %+v", after.confirmations.Given, request)
+		t.Errorf("%q does not confirm %+v", after.confirmations.ConfirmationIDs, request)
 	}
 }
 

@@ -89,7 +89,7 @@ func (p Planner) assessResult(ctx context.Context, r Result, last healthFacts) (
 	if r.Err == nil {
 		facts.failingCheck = r.Report.Health.FailingCheck
 		facts.intent = health.Intent{Changing: isChanging(r)}
-		facts.changesControlPlane = r.Mode.Proceeds() && slices.ContainsFunc(planned.Plan.Changes, changesControlPlane)
+		facts.changesControlPlane = r.Mode.AppliesPlan() && slices.ContainsFunc(planned.Plan.Changes, changesControlPlane)
 		facts.intent.ReplacesControlPlane = facts.changesControlPlane || last.changesControlPlane
 	}
 	if errors.Is(r.Err, lease.ErrHeld) { // another process, such as quorate apply, is changing the cluster
@@ -118,8 +118,8 @@ func isChanging(r Result) bool {
 	if r.Report.Health.RolloutActive {
 		return true
 	}
-	isNewCommit := r.Planned.Drift != nil && !r.Planned.Drift.Known
-	return r.Mode.Proceeds() && (isNewCommit || !r.Planned.Plan.Empty())
+	isNewCommit := r.Planned.Drift != nil && !r.Planned.Drift.PreviouslyApplied
+	return r.Mode.AppliesPlan() && (isNewCommit || !r.Planned.Plan.Empty())
 }
 
 func changesControlPlane(c diff.Change) bool {
@@ -144,7 +144,7 @@ func plannedDowntime(r Result) condition.Condition {
 		return condition.Of(condition.ClusterEnds)
 	case p.Stopped():
 		return condition.Of(condition.ClusterStopped)
-	case p.Plan.Stops() && r.Mode.Proceeds():
+	case p.Plan.Stops() && r.Mode.AppliesPlan():
 		return condition.Of(condition.ClusterStops)
 	}
 	return condition.Condition{}
@@ -155,7 +155,7 @@ func plannedDowntime(r Result) condition.Condition {
 func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		marks := repair.ParseMarks(state.Facts.Marks[group.Ref()])
-		if !marks.From.Set() || marks.Halt.Set() {
+		if !marks.RolledFrom.IsSet() || marks.Halt.IsSet() {
 			continue
 		}
 		intent.Changing = true

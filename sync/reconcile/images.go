@@ -56,7 +56,7 @@ func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual
 func isRolling(state actual.State) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(state.Facts.Marks)), func(tags topology.Tags) bool {
 		marks := repair.ParseMarks(tags)
-		return marks.From.Set() || marks.Halt.Set()
+		return marks.RolledFrom.IsSet() || marks.Halt.IsSet()
 	})
 }
 
@@ -172,7 +172,7 @@ func onlyIf(include bool, text string) string {
 // newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
 	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.isActive() {
-		notices = append(notices, report.Why(p.Cluster.Name))
+		notices = append(notices, report.Condition(p.Cluster.Name))
 	}
 	if p.Stopped() {
 		notices = append(notices, condition.Of(condition.ClusterStopped))

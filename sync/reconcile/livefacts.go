@@ -46,7 +46,7 @@ func (open lazyKubernetes) Nodes(ctx context.Context) (map[string]kube.Node, err
 	return api.Nodes(ctx)
 }
 
-func (open lazyKubernetes) DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (open lazyKubernetes) DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
 	api, err := open(ctx)
 	if err != nil {
 		return nil, err

@@ -22,8 +22,8 @@ const (
 	Teardown Mode = "Teardown"
 )
 
-// Proceeds reports whether the plan is applied in this mode.
-func (m Mode) Proceeds() bool { return m == Apply || m == Teardown }
+// AppliesPlan reports whether the plan is applied in this mode.
+func (m Mode) AppliesPlan() bool { return m == Apply || m == Teardown }
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
 // Teardown. writable means that this process holds the cluster's lease.

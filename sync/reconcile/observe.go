@@ -109,7 +109,7 @@ func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Re
 		return planner, err
 	}
 	in := observed.Input(c)
-	in.Confirmations.Given = nil // confirmations from blocked manifests do not count
+	in.Confirmations.ConfirmationIDs = nil // confirmations from blocked manifests do not count
 	in.SaveRestore = planner.restoreSaver(c)
 	if req.Cluster.Rolling != nil {
 		in.Rolling = req.Cluster.Rolling // blocked manifests can still revoke a permission

@@ -39,8 +39,8 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	// A group whose rollout has started stays first, whatever a later commit adds.
 	for _, c := range planned.Plan.Changes {
 		group := statuses[c.Ref]
-		group.Unfinished = repair.ParseMarks(planned.State.Facts.Marks[c.Ref]).From.Set()
-		group.Begun = group.Begun || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
+		group.RolloutInProgress = repair.ParseMarks(planned.State.Facts.Marks[c.Ref]).RolledFrom.IsSet()
+		group.Leaving = group.Leaving || slices.ContainsFunc(c.Old, func(m diff.OldInstance) bool {
 			return m.Role != topology.ControlPlane && (!m.Detached.IsZero() || !nodeInfo.byInstance[m.ID].Draining.IsZero())
 		})
 		statuses[c.Ref] = group

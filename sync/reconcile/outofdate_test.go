@@ -128,10 +128,10 @@ type annotated struct {
 }
 
 func (a annotated) Nodes(context.Context) (map[string]kube.Node, error) {
-	return map[string]kube.Node{a.instance: {Instance: a.instance, Marked: true}}, a.err
+	return map[string]kube.Node{a.instance: {Instance: a.instance, NeedsUpdate: true}}, a.err
 }
 
-func (annotated) DryRunDrain(context.Context, []kube.NodeGroup) ([][]kube.Obstacle, error) {
+func (annotated) DryRunDrain(context.Context, []kube.NodeGroup) ([][]kube.DrainBlocker, error) {
 	return nil, nil
 }
 

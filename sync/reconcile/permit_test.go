@@ -52,7 +52,7 @@ func (n *scenario) loseCapacity(groups ...string) {
 }
 
 func (n *scenario) waitsFor(code condition.Code) bool {
-	return slices.ContainsFunc(n.last.Report.Waits(), func(c condition.Condition) bool { return c.Code == code })
+	return slices.ContainsFunc(n.last.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == code })
 }
 
 func TestEmptyGroupsAreRepinnedWithoutTheGate(t *testing.T) {
@@ -129,7 +129,9 @@ func TestWorkersAreAddedWhileTheGateIsClosed(t *testing.T) {
 		n.commits(urgent, "more workers, and another group")
 		n.reconcile()
 		n.wantSizes(8, 8, 12)
-		if i := slices.IndexFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool { return o.Ref.Name == workers && o.RequestCount == 1 && !o.Behind.IsZero() }); i < 0 || !n.last.Report.Outcomes[i].Acted {
+		if i := slices.IndexFunc(n.last.Report.Outcomes, func(o apply.Outcome) bool {
+			return o.Ref.Name == workers && o.RequestCount == 1 && !o.BlockedBy.IsZero()
+		}); i < 0 || !n.last.Report.Outcomes[i].Acted {
 			t.Errorf("the report does not show the new size: %+v", n.last.Report.Outcomes)
 		}
 		n.reconciles(5)
@@ -182,7 +184,7 @@ func TestNoEtcdMemberIsAddedToADegradedCluster(t *testing.T) {
 		}
 		n.commits(five, "five members")
 		n.reconciles(3)
-		if made := n.life.calls.ByOperation(); n.last.Report.Why().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
+		if made := n.life.calls.ByOperation(); n.last.Report.MainCondition().Code != condition.EtcdGrowthGated || made["CreateVolume"]+made["CreateAutoScalingGroup"] > 0 {
 			t.Errorf("%d volumes and %d groups were created: %s", made["CreateVolume"], made["CreateAutoScalingGroup"], n.last.Status.SyncReason().String())
 		}
 		n.commits(large, "the remedy: revert, and another type")

@@ -43,7 +43,7 @@ type Planner struct {
 	Observe Observe
 	// Kops renders the manifests into the desired topology.
 	Kops Kops
-	// Prefetch is [bootfiles.Furnisher.Prefetch]. It is nil if Kops has another implementation.
+	// Prefetch is [bootfiles.TopologyBuilder.Prefetch]. It is nil if Kops has another implementation.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
 	Cache durable.EncryptedCache
@@ -349,7 +349,7 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 	if c.Policy.Deletion {
 		planned.Plan = diff.Teardown(state.Topology, state.Instances)
 		planned.Plan.KeepOverridden(overrides)
-		planned.State.Lacking = nil // missing prerequisites do not matter for a deletion
+		planned.State.UnmetPrerequisites = nil // missing prerequisites do not matter for a deletion
 	} else {
 		next, err := p.resolveTarget(ctx, c, state, planned.accepted.UpgradeSteps)
 		if refusal, ok := errors.AsType[bootfiles.RefusalError](err); ok {
@@ -376,7 +376,7 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 		planned.compared = true
 		planned.replan = func(asFound map[topology.Ref][]string) diff.Plan {
 			policy := policy
-			policy.AsFound = asFound
+			policy.KeptDrift = asFound
 			return policy.Between(next.cluster.Topology, next.state.Topology, next.state.Instances)
 		}
 		planned.Plan = planned.replan(nil)
@@ -391,7 +391,7 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 	planned.Plan.Cluster = c.Name
 	planned.Plan.Region = c.Region
 	planned.Plan.Warnings = append(warnings, planned.Plan.Warnings...)
-	for _, l := range planned.State.Lacking {
+	for _, l := range planned.State.UnmetPrerequisites {
 		planned.Plan.Refuse(l.Ref, l.Reason)
 	}
 	return planned, nil
@@ -404,14 +404,14 @@ func (p Planned) diffPolicy(target planTarget, marked map[string]bool) diff.Poli
 		KeepUnwanted:   !c.Policy.Prune,
 		Now:            p.At,
 		Rolling:        target.cluster.Rolling,
-		Marked:         marked,
+		NeedsUpdate:    marked,
 		Deferred:       target.deferred,
 		RestoredAt:     p.LastRestore().Started,
 		Restoring:      c.Policy.Restoring,
 		Enlarged:       findEnlarged(p.State, p.accepted),
 		Blocked:        blockedGroups(p.Images),
 		Stopped:        c.Policy.Stopped,
-		Holders:        p.State.Facts.Holders,
+		AttachedTo:     p.State.Facts.AttachedTo,
 		ReplaceVolumes: volumesToReplace(c, p.State),
 		ConfirmNetwork: func(from, to string) (string, bool) {
 			request := p.confirmations.RequestOnce(confirm.SwitchNetwork, "switch the network from "+printable.Line(from)+" to "+printable.Line(to), from+" "+to)
@@ -464,28 +464,28 @@ var kindsFoundByName = map[topology.Kind]bool{
 // ScopeOf returns what to observe for a cluster: its own resources, the shared ones that its manifests give by ID, those that can
 // only be found by name, its DNS records and its images.
 func ScopeOf(c desired.Cluster) actual.Scope {
-	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Ends: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), Spelled: map[topology.Ref]string{}}
+	scope := actual.Scope{Cluster: c.Name, Region: c.Region, DeletesCluster: c.Policy.Deletion, Images: c.Images(), InstanceTypes: c.UnlistedTypes(), ImageByTemplate: map[topology.Ref]string{}}
 	for ref, r := range c.Topology.All() {
 		if topology.OwnershipOf(r) == topology.Shared {
 			scope.Shared = append(scope.Shared, ref)
 		}
 		if topology.OwnershipOf(r) == topology.Owned && kindsFoundByName[ref.Kind] {
-			scope.Named = append(scope.Named, ref)
+			scope.NamedInManifest = append(scope.NamedInManifest, ref)
 		}
 		if record, ok := r.(topology.DNSRecord); ok {
 			scope.Zone = record.Zone
 			scope.Records = append(scope.Records, ref)
 		}
 		if s, ok := r.(topology.Subnet); ok && s.IPv6CIDR != "" && !strings.HasPrefix(s.IPv6CIDR, "/") {
-			scope.WrittenIPv6 = append(scope.WrittenIPv6, ref)
+			scope.LiteralIPv6Subnets = append(scope.LiteralIPv6Subnets, ref)
 		}
 		if lt, ok := r.(topology.LaunchTemplate); ok {
-			scope.Spelled[ref] = lt.Image
+			scope.ImageByTemplate[ref] = lt.Image
 		}
 	}
 	scope.Lifecycles = c.Policy.Lifecycles
 	// Without DNS records, instances reach the API load balancer by its IP addresses.
-	scope.APIAddresses = len(scope.Records) == 0 && !scope.Ends
+	scope.APIAddresses = len(scope.Records) == 0 && !scope.DeletesCluster
 	return scope
 }
 
@@ -533,10 +533,10 @@ func (p Planned) Render(problems ...desired.Problem) render.Plan {
 		out.Notes = append(slices.Clip(out.Notes), diff.Note{Ref: topology.StoreFile{Path: "clusteraddons/default"}.Ref(), Text: "installs as an addon: " + addon})
 	}
 	for _, l := range p.State.Leftovers {
-		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.InTheWay})
+		out.Leftovers = append(out.Leftovers, render.Leftover{Kind: l.Kind, ID: l.ID, Name: l.Name, Created: l.Created, Reason: l.Reason, InTheWay: l.BlocksDeletion})
 	}
 	for _, s := range p.Steps {
-		out.Lines = append(out.Lines, render.Line{Change: s.Change, After: s.After, Why: s.Why, Zone: s.Zone, Irreversible: disruption.IsIrreversible(s.Change)})
+		out.Lines = append(out.Lines, render.Line{Change: s.Change, After: s.After, OrderReason: s.OrderReason, Zone: s.Zone, Irreversible: disruption.IsIrreversible(s.Change)})
 	}
 	for _, c := range p.Plan.Forbidden() {
 		out.Lines = append(out.Lines, render.Line{Change: c})

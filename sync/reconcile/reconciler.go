@@ -89,8 +89,8 @@ type Request struct {
 	Skip error
 	// Memo comes from the cluster's last result, or is nil. With a Memo, the preflight and the drain rehearsal run once per plan.
 	Memo *Memo
-	// Waited is set if the reconcile only follows up on a wait. It may then use the Memo's cached responses.
-	Waited bool
+	// IsFollowUp is set if the reconcile only follows up on a wait. It may then use the Memo's cached responses.
+	IsFollowUp bool
 	// EtcdCompacted is [controlplane.MaintenancePolicy.Compacted]. It is only a cache, and may be nil.
 	EtcdCompacted map[string]int64
 	// Inventory is the inventory of the cluster's AWS account. If it is set, a reconcile with nothing to do returns a [Baseline].
@@ -115,7 +115,7 @@ func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, health
 	hasPlan := result.Err == nil && result.Planned.compared
 	switch {
 	case result.Err != nil && ctx.Err() != nil:
-	case result.Mode.Proceeds(), result.Mode == FinishInFlight && hasPlan:
+	case result.Mode.AppliesPlan(), result.Mode == FinishInFlight && hasPlan:
 		w.applyPlan(ctx, &result)
 		if result.Mode == Apply && req.cached == nil {
 			r.exportRendering(ctx, w)
@@ -201,7 +201,7 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w reconcileRun, 
 	if w.planner, err = r.cfg.Backend.Planner(ctx, req.Cluster); err != nil {
 		return w, err
 	}
-	w.planner.Identity.Audited = req.Source.AuditedIdentity
+	w.planner.Identity.AuditedIdentity = req.Source.AuditedIdentity
 	w.planner.checked = req.Memo.checked
 	w.planner.findBalancers = req.findBalancers
 	if w.tracker, err = r.driftTracker(ctx, req); err != nil {
@@ -224,7 +224,7 @@ func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 	if err := w.recordDriftStart(ctx, r); err != nil {
 		return fmt.Errorf("nothing was changed: cannot record which manifests are being applied: %w", err)
 	}
-	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.Proceeds()); err != nil {
+	if err := w.planner.Identity.Save(ctx, w.Cluster, r.Planned.Identity, r.Mode.AppliesPlan()); err != nil {
 		return fmt.Errorf("nothing was changed: cannot save the cluster's identity: %w", err)
 	}
 	if err := w.planner.saveSettings(ctx, w.Cluster, r.Planned, r.Mode); err != nil {
@@ -297,7 +297,7 @@ func mergeEarlierChecks(checks []rules.Check, results []validation.CheckResult) 
 // planOnlyDecision returns a decision that blocks the plan because there is no applier. It returns nil if the plan is forbidden
 // or has nothing to apply.
 func planOnlyDecision(p Planned) *promotion.Decision {
-	if len(p.Plan.Forbidden()) > 0 || p.Plan.Empty() && p.Plan.UpgradeStep.Last() {
+	if len(p.Plan.Forbidden()) > 0 || p.Plan.Empty() && p.Plan.UpgradeStep.IsLast() {
 		return nil
 	}
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}

@@ -17,7 +17,7 @@ import (
 // Kubernetes is the part of a cluster's Kubernetes API that planning uses. [kube.Cluster] implements it.
 type Kubernetes interface {
 	Nodes(ctx context.Context) (map[string]kube.Node, error)
-	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.Obstacle, error)
+	DryRunDrain(ctx context.Context, groups []kube.NodeGroup) ([][]kube.DrainBlocker, error)
 }
 
 // listNodesTimeout limits the request for nodes, so that an API server that is down does not delay its own repair.
@@ -46,7 +46,7 @@ func (p Planner) listNodes(ctx context.Context, c desired.Cluster, instances []t
 func (n nodeList) markedForUpdate() map[string]bool {
 	marked := map[string]bool{}
 	for instance, node := range n.byInstance {
-		marked[instance] = node.Marked
+		marked[instance] = node.NeedsUpdate
 	}
 	return marked
 }
@@ -112,7 +112,7 @@ func (p *Planned) rehearseGroups(ctx context.Context, api Kubernetes, names []st
 	for i, obstacles := range found {
 		for _, o := range obstacles {
 			verb := "would be blocked now"
-			if o.Never {
+			if o.Permanent {
 				verb = "can never end"
 			}
 			p.Blockers = append(p.Blockers, fmt.Sprintf("the roll of %s %s: %s", names[i], verb, o))

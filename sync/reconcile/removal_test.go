@@ -30,10 +30,10 @@ func withSize(manifest string, size int) string {
 }
 
 func (n *scenario) saying(code condition.Code) func() bool {
-	return func() bool { return n.last.Report.Why().Code == code }
+	return func() bool { return n.last.Report.MainCondition().Code == code }
 }
 
-func (n *scenario) needsPerson() bool { return n.last.Report.Why().Who.Person() }
+func (n *scenario) needsPerson() bool { return n.last.Report.MainCondition().Who.IsPerson() }
 
 func TestARenamedGroupStaysUntilItsSuccessorsAreReadyNodes(t *testing.T) {
 	t.Parallel()

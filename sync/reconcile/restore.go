@@ -77,8 +77,8 @@ func (p Planned) WaitingRestore() condition.Condition {
 func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log, ledger *confirm.Ledger) (restoreState, error) {
 	s := restoreState{loaded: true, log: log}
 	request := c.Policy.Restore
-	isNew := request.Text != "" && (request.Again || !log.Has(request.Text))
-	if isNew || request.Text != "" && log.MayRepeat(ledger.Given, p.Now()) {
+	isNew := request.Text != "" && (request.Repeat || !log.Has(request.Text))
+	if isNew || request.Text != "" && log.MayRepeat(ledger.ConfirmationIDs, p.Now()) {
 		verdict, err := p.reviewRequest(ctx, c, observed, &s)
 		if err != nil {
 			return s, err
@@ -126,8 +126,8 @@ func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed 
 }
 
 // observeSituation collects the facts that a restore confirmation depends on: the etcd volumes and the state of quorum.
-func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log) restore.Situation {
-	s := restore.Situation{Scope: c.Confirmations(), Log: log}
+func (p Planner) observeSituation(ctx context.Context, c desired.Cluster, observed actual.State, log restore.Log) restore.ConfirmationState {
+	s := restore.ConfirmationState{Scope: c.Confirmations(), Log: log}
 	s.QuorumSeen = slices.MaxFunc([]time.Time{log.Etcd.QuorumSeen, p.quorumSeen}, time.Time.Compare)
 	for _, v := range topology.EtcdVolumes(observed.Topology) {
 		s.Volumes = append(s.Volumes, observed.Bindings[v.Ref()])
@@ -148,7 +148,9 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 			continue
 		}
 		members = len(v.Members)
-		isRunningHolder := func(m topology.Instance) bool { return m.ID == observed.Facts.Holders[v.Ref()] && m.State == "running" }
+		isRunningHolder := func(m topology.Instance) bool {
+			return m.ID == observed.Facts.AttachedTo[v.Ref()] && m.State == "running"
+		}
 		if slices.ContainsFunc(observed.Instances, isRunningHolder) {
 			running++
 		}
@@ -195,8 +197,8 @@ func addRestoreRequests(verdict restore.Verdict, ledger *confirm.Ledger) conditi
 	default:
 		why.Whole = "etcd has lost quorum, and the restore is not confirmed"
 	}
-	if verdict.Void != "" {
-		why.Whole += " (" + verdict.Void + ")"
+	if verdict.InvalidReason != "" {
+		why.Whole += " (" + verdict.InvalidReason + ")"
 	}
 	return condition.Of(condition.RestoreUnconfirmed, "why", why, "otherwise", otherwise, "confirm", first.Value)
 }
@@ -375,7 +377,7 @@ func (p Planner) restoreSaver(c desired.Cluster) func(context.Context, restore.R
 }
 
 // CancelRestore cancels the restore with the given confirmation ID if it is still queued, or was never recorded. Otherwise the
-// error wraps [restore.ErrBegun].
+// error wraps [restore.ErrAlreadyStarted].
 func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmation string) error {
 	return p.restoreSaver(c)(ctx, restore.Restore{Confirmation: confirmation, Phase: restore.Canceled})
 }

@@ -43,24 +43,24 @@ type Result struct {
 func (r Result) WithStatus() Result {
 	p := r.Planned
 	in := status.Input{
-		Cluster:  p.Cluster,
-		State:    p.State,
-		Health:   r.Status.Health,
-		Plan:     p.Plan,
-		Rollout:  p.Rollout,
-		Render:   func() render.Plan { return p.Render() },
-		Drift:    p.describeDrift(),
-		Proceeds: r.Mode.Proceeds(),
-		Pause:    p.pauseCondition(),
-		Report:   r.Report,
-		Restore:  p.Restoring(),
-		Warnings: p.DeregisteredImages(),
-		Notices:  append(p.Notices(), listRegressions(r.Report, r.Status.Health)...),
-		Images:   p.countImages(),
-		Stopped:  p.Stopped(),
-		Gone:     r.Err == nil && p.IsDeleted(),
-		Awaits:   p.karpenterWait(),
-		Summary:  buildSummary(p, r.Report),
+		Cluster:      p.Cluster,
+		State:        p.State,
+		Health:       r.Status.Health,
+		Plan:         p.Plan,
+		Rollout:      p.Rollout,
+		Render:       func() render.Plan { return p.Render() },
+		Drift:        p.describeDrift(),
+		AppliesPlan:  r.Mode.AppliesPlan(),
+		Pause:        p.pauseCondition(),
+		Report:       r.Report,
+		Restore:      p.Restoring(),
+		Warnings:     p.DeregisteredImages(),
+		Notices:      append(p.Notices(), listRegressions(r.Report, r.Status.Health)...),
+		Images:       p.countImages(),
+		Stopped:      p.Stopped(),
+		Deleted:      r.Err == nil && p.IsDeleted(),
+		ExternalWait: p.karpenterWait(),
+		Summary:      buildSummary(p, r.Report),
 	}
 	if in.Restore.Code == "" {
 		in.Restore = p.WaitingRestore()
@@ -119,8 +119,8 @@ func (p Planned) describeDrift() status.Drift {
 		return status.Drift{}
 	}
 	return status.Drift{
-		Known:       p.Drift.Known,
-		Correcting:  p.Drift.Known && p.Drift.CountCorrections() > 0,
+		Known:       p.Drift.PreviouslyApplied,
+		Correcting:  p.Drift.PreviouslyApplied && p.Drift.CountCorrections() > 0,
 		Reported:    p.ReportedDrift(),
 		Uncorrected: p.Drift.Blocked,
 	}

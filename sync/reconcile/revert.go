@@ -64,7 +64,7 @@ func isNewerMinor(version, than string) bool {
 // lastOldVersionLaunch returns the time up to which the group is known to have launched only the older version, or the zero time.
 // It assumes that all current instances run the older version.
 func lastOldVersionLaunch(group topology.Ref, state actual.State) time.Time {
-	limit := repair.ParseMarks(state.Facts.Marks[group]).From.At
+	limit := repair.ParseMarks(state.Facts.Marks[group]).RolledFrom.At
 	for _, m := range state.Instances {
 		if launched := m.Launched.Add(launchSkew); m.Group == group && launched.After(limit) {
 			limit = launched

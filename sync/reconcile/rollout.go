@@ -46,7 +46,7 @@ func describeRollout(p Planned) render.Rollout {
 				out.Members = voters.source
 			}
 			if canaryEnd, exists := canaryEnds[group.Role]; !exists {
-				canaryEnds[group.Role] = elapsed + min(s.Each, s.Seconds)
+				canaryEnds[group.Role] = elapsed + min(s.SecondsPerInstance, s.Seconds)
 			} else {
 				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel still waits for the first group's canary
 			}
@@ -61,12 +61,12 @@ func describeRollout(p Planned) render.Rollout {
 
 // describeStage describes the rolling update of one group. The caller adds its effect on etcd.
 func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup) render.Stage {
-	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.Why, Gate: describeGate(group)}
+	s := render.Stage{Group: group.Ref(), Role: group.Role, Zones: group.Zones, Instances: []render.OutgoingInstance{}, Order: step.OrderReason, Gate: describeGate(group)}
 	for _, m := range step.Change.Old {
 		if m.IsInWarmPool() {
 			s.Warm++
 		} else {
-			s.Instances = append(s.Instances, render.OutgoingInstance{ID: m.ID, Zone: m.Zone, Why: m.Why})
+			s.Instances = append(s.Instances, render.OutgoingInstance{ID: m.ID, Zone: m.Zone, Reason: m.Reason})
 		}
 	}
 	slices.SortFunc(s.Instances, func(a, b render.OutgoingInstance) int {
@@ -74,14 +74,14 @@ func (p Planned) describeStage(step order.Step, group topology.AutoScalingGroup)
 	})
 	each, samples := medianReadyDuration(p.State.Instances, group.Role)
 	limits := p.Cluster.Rolling[group.Ref()]
-	s.Each = render.RoundToSeconds(each)
-	s.Learned = samples
-	s.Within = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
+	s.SecondsPerInstance = render.RoundToSeconds(each)
+	s.SampleSize = samples
+	s.ReadyWithin = render.RoundToSeconds(cmp.Or(limits.ReadyWithin, topology.DefaultReadyWithin))
 	batches := len(s.Instances)
 	if group.Role != topology.ControlPlane {
 		s.Pace, batches = p.estimatePace(step.Change, limits, len(s.Instances))
 	}
-	s.Seconds = batches * s.Each
+	s.Seconds = batches * s.SecondsPerInstance
 	return s
 }
 

@@ -64,7 +64,7 @@ type brief struct {
 func briefs(r render.Rollout) []brief {
 	var out []brief
 	for _, s := range r.Stages {
-		b := brief{Role: s.Role, Instances: len(s.Instances), Each: s.Each, Seconds: s.Seconds, Learned: s.Learned, Margins: s.Margins}
+		b := brief{Role: s.Role, Instances: len(s.Instances), Each: s.SecondsPerInstance, Seconds: s.Seconds, Learned: s.SampleSize, Margins: s.Margins}
 		if s.Pace != nil {
 			b.Pace = s.Pace.String()
 		}
@@ -94,7 +94,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 	if got.Seconds != 3*360+720 {
 		t.Errorf("%d seconds in all: control-plane nodes come one after the other, and workers behind them", got.Seconds)
 	}
-	if got.Stages[0].Instances[0].Why != "launched before 2026-11-21T12:00:00Z (quorate.dev/roll-at)" || got.Stages[0].Within != 900 {
+	if got.Stages[0].Instances[0].Reason != "launched before 2026-11-21T12:00:00Z (quorate.dev/roll-at)" || got.Stages[0].ReadyWithin != 900 {
 		t.Errorf("%+v", got.Stages[0])
 	}
 }
@@ -102,7 +102,7 @@ func TestThePlanTellsTheWholeRollout(t *testing.T) {
 func TestWithoutAnythingLearnedItIsAGuess(t *testing.T) {
 	have, instances := instancesOf(t, 3, func(int, *topology.Instance) {})
 	for _, s := range describeRollout(planned(t, rollNow, have, instances)).Stages {
-		if s.Each != 300 || s.Learned != 0 {
+		if s.SecondsPerInstance != 300 || s.SampleSize != 0 {
 			t.Errorf("%+v", s)
 		}
 	}

@@ -303,10 +303,10 @@ func (g *sim) Pods(context.Context) (pods []kube.Pod, _ error) {
 // InstalledAddons are none: the instances boot from no state store.
 func (g *sim) InstalledAddons(context.Context) (map[string]string, error) { return nil, nil }
 
-// SetAside and Release give a node back to the scheduler.
-func (g *sim) SetAside(ctx context.Context, node kube.Node) error { return g.Release(ctx, node) }
+// PostponeDrain and Uncordon give a node back to the scheduler.
+func (g *sim) PostponeDrain(ctx context.Context, node kube.Node) error { return g.Uncordon(ctx, node) }
 
-func (g *sim) Release(_ context.Context, node kube.Node) error {
+func (g *sim) Uncordon(_ context.Context, node kube.Node) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(g.draining, node.Instance)

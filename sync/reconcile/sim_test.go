@@ -381,14 +381,14 @@ func (g *sim) Observe(_ context.Context, clusters []etcdclient.Cluster) []etcdcl
 	var seen []etcdclient.Report
 	for _, c := range clusters {
 		looked := quorum.Cluster{Name: c.Name}
-		report := etcdclient.Report{Leader: g.leads[c.Name], Silent: map[string]bool{}, Reasons: map[string]string{}}
+		report := etcdclient.Report{Leader: g.leads[c.Name], Unresponsive: map[string]bool{}, Reasons: map[string]string{}}
 		for _, m := range c.Members {
 			state := quorum.Unhealthy
 			if m.Address.IsValid() && g.up[c.Name+"/"+m.Name] == m.Address.Addr() {
 				state = quorum.Healthy
 			}
 			if g.cut[m.Zone] && m.Address.IsValid() {
-				report.Silent[m.Name], report.Reasons[m.Name] = true, "it does not answer: no route to host"
+				report.Unresponsive[m.Name], report.Reasons[m.Name] = true, "it does not answer: no route to host"
 				if state = quorum.Unhealthy; len(c.Members) == 1 { // no majority stands without it
 					state = quorum.Unknown
 				}

@@ -37,7 +37,7 @@ func (p *Planned) refuseUpgrade(blocked map[topology.Ref]condition.Condition) {
 		if !exists || want.Role != topology.ControlPlane && want.Role != topology.APIServer {
 			continue
 		}
-		if !changesEtcd && p.Plan.UpgradeStep.Last() && !disruption.ChangesKubernetesVersion(diff.Change{Want: want, Have: have}) {
+		if !changesEtcd && p.Plan.UpgradeStep.IsLast() && !disruption.ChangesKubernetesVersion(diff.Change{Want: want, Have: have}) {
 			continue
 		}
 		if why := blocked[want.Ref()]; why.Code != "" {

@@ -83,7 +83,7 @@ func (s *story) serve() {
 			Git:  gitrepo.Config{URL: s.repository, Auth: gitrepo.Auth{Token: s.robot.Token}},
 			Host: host.Config{Kind: host.Gitea, TokenFile: token}, WebhookSecretFile: secret,
 		},
-		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, Soon: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
+		Schedule: schedule.Config{Poll: time.Hour, Drift: "@every 1s", DriftJitter: time.Millisecond, WaitInterval: 20 * time.Millisecond, FirstRetry: 100 * time.Millisecond},
 		StateDir: filepath.Join(s.folder, "state"), WebhookAddress: "127.0.0.1:0", Log: slog.New(slog.DiscardHandler),
 		Access:       outside,
 		PullRequests: sync.PullRequestConfig{MaxAge: 15 * time.Minute, MaxClusters: 20},

@@ -23,7 +23,7 @@ func buildSummary(p Planned, report apply.Report) string {
 		return ""
 	case p.Plan.HasAddonRolls():
 		return "applying " + p.Render().Summary() + "; nodes are replaced once the addon is updated"
-	case !p.Plan.Empty() || !p.Plan.UpgradeStep.Last():
+	case !p.Plan.Empty() || !p.Plan.UpgradeStep.IsLast():
 		return "applied " + p.Render().Summary() + "; checking again"
 	case len(p.DeregisteredImages()) > 0: // the commit is applied, but the remedy takes up the whole status text
 		return commitstatus.Describe(p.DeregisteredImages()[0])
@@ -46,7 +46,7 @@ func buildSummary(p Planned, report apply.Report) string {
 // karpenterWait returns a condition if an upgrade step is done except for the nodes that Karpenter replaces, and otherwise zero.
 func (p Planned) karpenterWait() condition.Condition {
 	hasKarpenter := slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" })
-	if hasKarpenter && p.Plan.Empty() && !p.Plan.UpgradeStep.Last() {
+	if hasKarpenter && p.Plan.Empty() && !p.Plan.UpgradeStep.IsLast() {
 		return condition.Of(condition.KarpenterLags)
 	}
 	return condition.Condition{}
@@ -61,7 +61,7 @@ func describeCaveats(p Planned, report apply.Report) string {
 	if unused := p.unusedConfirmations(); unused.Code != "" {
 		text += "; quorate.dev/confirm can be removed"
 	}
-	if n := p.Plan.LeftToOwner; n > 0 {
+	if n := p.Plan.KeptOldInstances; n > 0 {
 		text += "; " + printable.Count(n, "outdated instance") + " left to you (drainAndTerminate: false)"
 	}
 	if warnings := report.Health.Warnings; len(warnings) > 0 {

@@ -23,7 +23,7 @@ func (p Planned) upgradeStepText() string {
 	if p.Plan.UpgradeStep == nil {
 		return ""
 	}
-	return fmt.Sprintf("upgrade step %d of %d, to %s: ", p.Plan.UpgradeStep.Number, p.Plan.UpgradeStep.Of, p.Plan.UpgradeStep.Version)
+	return fmt.Sprintf("upgrade step %d of %d, to %s: ", p.Plan.UpgradeStep.Number, p.Plan.UpgradeStep.Total, p.Plan.UpgradeStep.Version)
 }
 
 // maxKubeletSkew is how many minor versions a kubelet may be older than the API servers. It must never be newer. See "Version
@@ -214,7 +214,7 @@ func (path upgradePath) upgradeStep(to int) *diff.UpgradeStep {
 	if path.wanted-from < 2 && to == path.wanted {
 		return nil
 	}
-	step := &diff.UpgradeStep{Number: max(1, to-from), Of: path.wanted - from, Version: withV(path.stepVersion(to))}
+	step := &diff.UpgradeStep{Number: max(1, to-from), Total: path.wanted - from, Version: withV(path.stepVersion(to))}
 	for minor := to + 1; minor < path.wanted; minor++ {
 		step.Next = append(step.Next, withV(cmp.Or(path.want.UpgradeSteps[minor], fmt.Sprintf("1.%d", minor))))
 	}

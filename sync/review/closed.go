@@ -92,7 +92,7 @@ func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.P
 	for _, group := range s.mergeGroups {
 		heads[group.listed.Head] = true
 	}
-	for _, status := range s.cfg.Pending() {
+	for _, status := range s.cfg.PendingStatuses() {
 		isRollUp := status.Context == rollUpContext || status.Context == rollUpContext+"@"+s.cfg.Shard
 		isClusterStatus := strings.HasPrefix(status.Context, rollUpContext+"/")
 		if (isRollUp || isClusterStatus) && !heads[status.Commit] {

@@ -102,7 +102,7 @@ func TestAPlanThatIsNeverMadeDoesNotStayPending(t *testing.T) {
 		d.push("a", nil)
 		d.propose(7, "b", map[string]string{"one": cluster("one.example.com")}, fork)
 		d.propose(8, "c", map[string]string{"two": cluster("two.example.com")}, fork)
-		d.serve(t, func(c *Config) { c.Pending = d.pending })
+		d.serve(t, func(c *Config) { c.PendingStatuses = d.pending })
 		after(time.Minute)
 		contains(t, "open", d.status("b", "quorate/plan"), "pending: ")
 		d.close(7)
@@ -138,7 +138,7 @@ func TestCommandsAreAuditedBeforeTheyAreAnswered(t *testing.T) {
 			after(time.Minute)
 		}
 		order := func(verb, argument, by string) Command {
-			return Command{Cluster: "one.example.com", Verb: verb, Argument: argument, By: by, Pull: "#7", Head: hash("b"), Commit: hash("a")}
+			return Command{Cluster: "one.example.com", Verb: verb, Argument: argument, By: by, PullRequestURL: "#7", Head: hash("b"), Commit: hash("a")}
 		}
 		want := []Command{order("roll", "nodes", "ada"), order("approve", "", "ada")}
 		d.mu.Lock()

@@ -168,7 +168,7 @@ func (res reviewResult) writeRuleChanges(b *strings.Builder) {
 			scope = "of " + codeSpanList(c.Clusters)
 		}
 		fmt.Fprintf(b, "- %s\n", scope)
-		for _, line := range c.Says {
+		for _, line := range c.Differences {
 			fmt.Fprintf(b, "  - %s\n", codeSpan(line))
 		}
 	}

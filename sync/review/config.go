@@ -61,19 +61,19 @@ type Config struct {
 	// Audit records a command before the reply is posted. After an error the command is run again. Pauses and resumes are audited
 	// from the cluster's store instead.
 	Audit func(ctx context.Context, c Command) error
-	// Show publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
+	// PublishPlan publishes the full plan for reviewers. It returns the URL of that plan and the URL of the index of all plans for the
 	// commit. Both are empty if there is no page that reviewers can open.
-	Show func(p render.Page) (planURL, indexURL string)
-	// Pending returns the commit statuses that were posted as pending and have no final state yet.
-	Pending func() []commitstatus.Status
+	PublishPlan func(p render.Page) (planURL, indexURL string)
+	// PendingStatuses returns the commit statuses that were posted as pending and have no final state yet.
+	PendingStatuses func() []commitstatus.Status
 	// Explain returns a text that describes what a cluster of the branch is waiting for.
 	Explain func(cluster string) string
 	// Rollouts provides the rollout progress that is shown on merged pull requests.
 	Rollouts Rollouts
 	// PlanOnly is true if the service applies nothing. Only the plan and explain commands are accepted then.
 	PlanOnly bool
-	// Forks enables planning pull requests from forks without a "/quorate plan" command.
-	Forks bool
+	// PlanForks enables planning pull requests from forks without a "/quorate plan" command.
+	PlanForks bool
 	// NoSandbox, if set, is the reason why kops cannot be sandboxed. Pull requests from forks are then never planned.
 	NoSandbox error
 	// MaxAge is the age at which a plan is redone even though no change was detected. Zero means no limit.

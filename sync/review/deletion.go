@@ -25,7 +25,7 @@ func describeDeletion(p reconcile.Planned) []string {
 	}
 	for _, l := range p.State.Leftovers {
 		name := fmt.Sprintf("%s %s", l.Kind, l.ID)
-		if l.InTheWay {
+		if l.BlocksDeletion {
 			blocking = append(blocking, name)
 		} else {
 			leftovers = append(leftovers, name)

@@ -266,7 +266,7 @@ func (d *desk) Merge(base, head string) (gitrepo.MergeResult, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if base == hash("a") || base == head {
-		return gitrepo.MergeResult{Commit: head, Landed: base == head}, nil
+		return gitrepo.MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 	}
 	result, files := gitrepo.MergeResult{Commit: base + head}, maps.Clone(d.commits[head])
 	for path, text := range d.commits[base] {
@@ -422,8 +422,8 @@ func (d *desk) service(t *testing.T, more ...func(*Config)) *Service {
 		MaxAge: 15 * time.Minute, MaxClusters: 20, Parallel: 4,
 		Rules:     func(string) []desired.Problem { return nil },
 		Unapplied: func(desired.Cluster, string) ([]Commit, error) { return nil, nil },
-		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, Show: func(render.Page) (string, string) { return "", "" },
-		Pending: func() []commitstatus.Status { return nil }, Explain: func(cluster string) string { return "" },
+		OnCommand: func(string) {}, Audit: func(context.Context, Command) error { return nil }, PublishPlan: func(render.Page) (string, string) { return "", "" },
+		PendingStatuses: func() []commitstatus.Status { return nil }, Explain: func(cluster string) string { return "" },
 	}
 	cfg.ClusterStore = func(_ context.Context, c desired.Cluster) (*state.Store, error) {
 		return state.New(&d.bucket, c.Name+"/"), nil

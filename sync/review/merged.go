@@ -147,12 +147,12 @@ func (s *Service) rolloutsByPullRequest(ctx context.Context) map[int][]rollouts.
 
 // needsComment reports whether a rollout is still running, or has ended recently and its result has not been posted.
 func needsComment(r rollouts.Record) bool {
-	return r.Open() || !r.Published.Comment && time.Since(r.Ended) < followLimit
+	return r.IsOpen() || !r.Published.Comment && time.Since(r.Ended) < followLimit
 }
 
 // takesCommands reports whether the pull request of a rollout should still be polled for commands.
 func takesCommands(r rollouts.Record) bool {
-	if r.Open() {
+	if r.IsOpen() {
 		return true
 	}
 	sinceEnd := time.Since(r.Ended)
@@ -168,7 +168,7 @@ func (s *Service) updateProgress(ctx context.Context, number int, m *mergedPull,
 		m.comment = body
 	}
 	for _, shown := range records {
-		if needsComment(shown) && !shown.Open() {
+		if needsComment(shown) && !shown.IsOpen() {
 			s.cfg.Rollouts.Tracker.Modify(shown, func(r *rollouts.Record) { r.Published.Comment = r.Ended.Equal(shown.Ended) })
 		}
 	}
@@ -198,14 +198,14 @@ func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, r
 	}
 	for _, r := range records {
 		cluster, known := s.cfg.Rollouts.Cluster(r.Cluster)
-		if !known && r.Open() {
+		if !known && r.IsOpen() {
 			return nil // the service has just started, and has not read the branch yet
 		}
 		pr.URL = r.PullRequest.URL
 		if known {
 			p.impact.baseClusters[r.Cluster] = cluster
 			p.impact.changes = append(p.impact.changes, change{name: r.Cluster, want: cluster})
-			p.merged.running = p.merged.running || r.Open()
+			p.merged.running = p.merged.running || r.IsOpen()
 		}
 	}
 	if err := s.runCommands(ctx, pr, p); err != nil {

@@ -31,7 +31,7 @@ func (s *Service) Observe(cluster string, r reconcile.Result) {
 	s.mu.Unlock()
 	next := observation{aws: last.aws, at: last.at, blockers: digestBlockers(r)}
 	switch {
-	case r.Report.Acted() || r.Mode.Proceeds() && r.Status.Operation.InFlight:
+	case r.Report.Acted() || r.Mode.AppliesPlan() && r.Status.Operation.InFlight:
 		next.aws = digestChanging
 		next.at = time.Time{}
 	case r.Err != nil:

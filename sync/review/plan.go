@@ -211,9 +211,9 @@ func (s *Service) publishPlans(pr host.PullRequest, p *pullState) (indexURL stri
 			continue
 		}
 		if plan.publishedHead != pr.Head {
-			plan.url, plan.indexURL = s.cfg.Show(render.Page{
-				Cluster: plan.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, Pull: pr.Number, Risk: plan.risk.String(), Text: plan.why.String(),
-				Notes: plan.notes, Plan: plan.fullText, Digest: plan.planDigest, Seen: plan.awsDigest, At: plan.plannedAt,
+			plan.url, plan.indexURL = s.cfg.PublishPlan(render.Page{
+				Cluster: plan.name, Head: pr.Head, Base: pr.BaseCommit, Branch: pr.Base, PullRequest: pr.Number, Risk: plan.risk.String(), Text: plan.why.String(),
+				Notes: plan.notes, Plan: plan.fullText, Digest: plan.planDigest, AWSStateDigest: plan.awsDigest, At: plan.plannedAt,
 			})
 			plan.publishedHead = pr.Head
 			p.plans[name] = plan

@@ -38,7 +38,7 @@ func progressComment(records []rollouts.Record) string {
 			fmt.Fprintf(&b, "### %s\n\n%s\n", title, describeRollout(r))
 		}
 	}
-	if slices.ContainsFunc(records, rollouts.Record.Open) {
+	if slices.ContainsFunc(records, rollouts.Record.IsOpen) {
 		b.WriteString("Comment `/quorate pause REASON`, `/quorate resume` or `/quorate explain` to control the rollout.\n")
 	}
 	return b.String()

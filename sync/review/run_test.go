@@ -51,7 +51,7 @@ func TestForksAreNotPlannedWithoutTheSandbox(t *testing.T) {
 		d.push("a", nil)
 		d.propose(7, "b", map[string]string{"fork": cluster("fork.example.com")}, func(pr *host.PullRequest) { pr.Fork = true })
 		d.propose(8, "c", map[string]string{"one": cluster("one.example.com")})
-		d.serve(t, func(c *Config) { c.Forks, c.NoSandbox = true, errors.New("no Landlock") })
+		d.serve(t, func(c *Config) { c.PlanForks, c.NoSandbox = true, errors.New("no Landlock") })
 		after(time.Minute)
 		d.say(7, "ada", "/quorate plan")
 		after(time.Minute)

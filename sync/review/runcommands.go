@@ -142,7 +142,7 @@ func (s *Service) runPlan(_ context.Context, cc commandContext, c host.Comment, 
 	if cc.pr.Fork && s.cfg.NoSandbox != nil {
 		return codeSpan(condition.Of(condition.ForkNeedsSandbox, "why", s.cfg.NoSandbox).String()), nil //nolint:nilerr // it is the answer
 	}
-	if cc.pr.Fork && !s.cfg.Forks && cc.state.permittedHead != cc.pr.Head {
+	if cc.pr.Fork && !s.cfg.PlanForks && cc.state.permittedHead != cc.pr.Head {
 		if _, why := cc.checkPlanWasSeen(c); why != "" {
 			return codeSpan(why), nil
 		}
@@ -289,8 +289,8 @@ type Command struct {
 	// Verb is "roll" or "approve". Argument is the text after the verb.
 	Verb, Argument string
 	By             string
-	// Pull is the URL of the pull request. Head is its head commit, and Commit is the commit of the base branch.
-	Pull, Head, Commit string
+	// PullRequestURL is the URL of the pull request. Head is its head commit, and Commit is the commit of the base branch.
+	PullRequestURL, Head, Commit string
 }
 
 // auditCommand records a command for each of the clusters.
@@ -298,7 +298,7 @@ func (s *Service) auditCommand(ctx context.Context, cc commandContext, comment h
 	for _, cluster := range clusters {
 		err := s.cfg.Audit(ctx, Command{
 			Cluster: cluster, Verb: cmd.verb, Argument: shortenText(cmd.argument), By: comment.Author,
-			Pull: cc.pullRequestURL(), Head: cc.pr.Head, Commit: cc.pr.BaseCommit,
+			PullRequestURL: cc.pullRequestURL(), Head: cc.pr.Head, Commit: cc.pr.BaseCommit,
 		})
 		if err != nil {
 			return err

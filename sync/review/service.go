@@ -78,7 +78,7 @@ type pullState struct {
 // New creates a Service and loads the pull requests that an earlier process tracked.
 func New(cfg Config) (*Service, error) {
 	// Pull requests that a poll finds are queued behind those that a webhook named.
-	queue, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", Soon: time.Millisecond, FirstRetry: time.Second})
+	queue, err := schedule.New(schedule.Config{Poll: cfg.Poll, Drift: "0 0 1 1 *", WaitInterval: time.Millisecond, FirstRetry: time.Second})
 	if err != nil {
 		return nil, err
 	}
@@ -261,8 +261,8 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	return p.needsRetry(), commandErr
 }
 
-// mayPlan reports whether kops may be run on the head of a pull request. A fork needs the sandbox, and either [Config.Forks] or a
-// reviewer's request. p is nil for a new pull request.
+// mayPlan reports whether kops may be run on the head of a pull request. A fork needs the sandbox, and either
+// [Config.PlanForks] or a reviewer's request. p is nil for a new pull request.
 func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
 	if !pr.Fork {
 		return true
@@ -270,7 +270,7 @@ func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
 	if s.cfg.NoSandbox != nil {
 		return false
 	}
-	return s.cfg.Forks || p != nil && p.permittedHead == pr.Head
+	return s.cfg.PlanForks || p != nil && p.permittedHead == pr.Head
 }
 
 // reloadIfNeeded loads a pull request again if its templates may now be expanded, or if kops could not be run last time.
@@ -338,7 +338,7 @@ func (s *Service) computeImpact(ctx context.Context, pr host.PullRequest, mayPla
 		return pullImpact{}, err
 	}
 	impact := compareUnits(branch, merged)
-	impact.alreadyMerged = result.Landed
+	impact.alreadyMerged = result.AlreadyMerged
 	impact.markTrustedStores(s.stateStore(pr.BaseCommit))
 	s.markDescribed(impact, pr.BaseCommit)
 	s.markBehind(impact.changes, pr.Head, result.Commit)
@@ -408,7 +408,7 @@ func (s *Service) updateComment(ctx context.Context, p *pullState, result review
 			p.needsRecheck = true
 		}
 	}
-	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, Full: result.indexURL}); err != nil {
+	if err := s.cfg.Host.UpsertComment(ctx, result.pr.Number, host.StickyComment{Name: commentName, Body: body, FullTextURL: result.indexURL}); err != nil {
 		return err
 	}
 	p.lastComment = body
@@ -432,7 +432,7 @@ func diffRules(texts [2][]byte, manifests map[string]string) []rules.Change {
 	for i, text := range texts {
 		var problems []desired.Problem
 		if parsed[i], problems = rules.Read(text); text != nil && len(problems) > 0 {
-			return []rules.Change{{Says: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
+			return []rules.Change{{Differences: []string{"the rules before this cannot be read, and hold everything back; with these it goes on"}}}
 		}
 	}
 	return rules.Changes(parsed[0], parsed[1], manifests)

@@ -193,7 +193,7 @@ func TestAForkIsOnlyValidated(t *testing.T) {
 		if got := d.looked(); got != "" {
 			t.Errorf("AWS was checked for %q", got)
 		}
-		d.serve(t, func(c *Config) { c.Forks = true })
+		d.serve(t, func(c *Config) { c.PlanForks = true })
 		after(time.Minute)
 		contains(t, "allowed", d.status("b", "quorate/plan"), "success: ")
 	})
@@ -234,7 +234,7 @@ func TestRemovedFoldersAndDeletionsShowWhatTheyMean(t *testing.T) {
 		d := newDesk(t)
 		one, two := cluster("one.example.com"), cluster("two.example.com")
 		d.sees = func(c desired.Cluster) (actual.State, error) {
-			return actual.State{Topology: c.Topology, Leftovers: []actual.Leftover{{Kind: "network-interface", ID: "eni-1", InTheWay: true}}}, nil
+			return actual.State{Topology: c.Topology, Leftovers: []actual.Leftover{{Kind: "network-interface", ID: "eni-1", BlocksDeletion: true}}}, nil
 		}
 		d.push("a", map[string]string{"one": one, "two": two})
 		ends := strings.Replace(two, "  name: two.example.com\n", "  name: two.example.com\n  annotations: {quorate.dev/deletion: two.example.com}\n", 1)
@@ -290,7 +290,7 @@ func TestPlansHaveTheirPages(t *testing.T) {
 		var mu sync.Mutex
 		pages := map[string]render.Page{}
 		d.serve(t, func(c *Config) {
-			c.Show = func(p render.Page) (one, all string) {
+			c.PublishPlan = func(p render.Page) (one, all string) {
 				mu.Lock()
 				defer mu.Unlock()
 				all = "https://ops.example.com/plans/" + p.Head
@@ -308,7 +308,7 @@ func TestPlansHaveTheirPages(t *testing.T) {
 		page := pages[at+"/c1.example.com"]
 		mu.Unlock()
 		contains(t, "page", page.Plan, "vpc/c1.example.com", "dns-record/")
-		if page.Head != hash("b") || page.Base != hash("a") || page.Pull != 7 || page.Risk != "in place" || page.Digest == "" || page.Seen == "" {
+		if page.Head != hash("b") || page.Base != hash("a") || page.PullRequest != 7 || page.Risk != "in place" || page.Digest == "" || page.AWSStateDigest == "" {
 			t.Errorf("%+v", page)
 		}
 		d.propose(7, "c", many)

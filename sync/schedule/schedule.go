@@ -1,8 +1,9 @@
 // Package schedule decides when each cluster is reconciled.
 //
 // Start with [Schedule.Triggers], which merges polls, drift checks, retries and webhooks into one stream. The service reads that
-// stream, and reports how each reconcile ended through [Schedule.RequeueSoon], [Schedule.At], [Schedule.RequeueAfterFailure] and
-// [Schedule.CancelRetry]. Equal triggers that become due while the service is busy are merged, so no backlog builds up.
+// stream, and reports how each reconcile ended through [Schedule.RequeueSoon], [Schedule.RequeueAt],
+// [Schedule.RequeueAfterFailure] and [Schedule.CancelRetry]. Equal triggers that become due while the service is busy are
+// merged, so no backlog builds up.
 package schedule
 
 import (
@@ -46,10 +47,10 @@ type Config struct {
 	// to a tenth of the drift interval.
 	DriftJitter time.Duration
 
-	Soon       time.Duration // delay before a waiting cluster is reconciled again; 5 s
-	Rollout    time.Duration // replaces Soon during a rollout; Soon
-	FirstRetry time.Duration // delay after a first failure, doubled by each further one; 10 s
-	MaxRetry   time.Duration // upper limit of that delay; 10 min
+	WaitInterval time.Duration // delay before a waiting cluster is reconciled again; 5 s
+	Rollout      time.Duration // replaces WaitInterval during a rollout; defaults to WaitInterval
+	FirstRetry   time.Duration // delay after a first failure, doubled by each further one; 10 s
+	MaxRetry     time.Duration // upper limit of that delay; 10 min
 
 	// Rand returns a number in [0,1) for jitter; math/rand if nil.
 	Rand func() float64
@@ -59,8 +60,8 @@ func (c Config) withDefaults() Config {
 	c.Poll = cmp.Or(c.Poll, 30*time.Second)
 	c.Drift = cmp.Or(c.Drift, "*/10 * * * *")
 	c.DriftJitter = cmp.Or(c.DriftJitter, 30*time.Second)
-	c.Soon = cmp.Or(c.Soon, 5*time.Second)
-	c.Rollout = cmp.Or(c.Rollout, c.Soon)
+	c.WaitInterval = cmp.Or(c.WaitInterval, 5*time.Second)
+	c.Rollout = cmp.Or(c.Rollout, c.WaitInterval)
 	c.FirstRetry = cmp.Or(c.FirstRetry, 10*time.Second)
 	c.MaxRetry = cmp.Or(c.MaxRetry, 10*time.Minute)
 	if c.Rand == nil {
@@ -138,7 +139,7 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 // RequeueSoon schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting counts as
 // progress, so it resets the count of failures. For unchanged, see [Backoff].
 func (s *Schedule) RequeueSoon(cluster string, unchanged int) time.Duration {
-	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Soon, unchanged))
+	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.WaitInterval, unchanged))
 }
 
 // RequeueRollout is like [Schedule.RequeueSoon], but uses [Config.Rollout]. It is for a cluster whose instances are being replaced.
@@ -146,13 +147,13 @@ func (s *Schedule) RequeueRollout(cluster string, unchanged int) time.Duration {
 	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.Rollout, unchanged))
 }
 
-// maxUnreachableDoublings stretches the default of [Config.Soon] to a little over five minutes.
+// maxUnreachableDoublings stretches the default of [Config.WaitInterval] to a little over five minutes.
 const maxUnreachableDoublings = 6
 
 // RequeueUnreachable is like [Schedule.RequeueSoon] for a cluster that did not answer. before is the number of earlier consecutive
 // attempts that got no answer either; the delay doubles with each.
 func (s *Schedule) RequeueUnreachable(cluster string, before int) time.Duration {
-	return s.requeueWithoutFailure(cluster, max(s.cfg.Soon, min(s.cfg.Soon<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
+	return s.requeueWithoutFailure(cluster, max(s.cfg.WaitInterval, min(s.cfg.WaitInterval<<min(before, maxUnreachableDoublings), s.cfg.MaxRetry)))
 }
 
 // DriftInterval returns about the time until the next drift check of all clusters, or the time between that check and the one
@@ -223,20 +224,20 @@ func (s *Schedule) SetDriftSchedule(cluster, text string) error {
 	return nil
 }
 
-// At schedules a retry of the cluster at the given time, or immediately if that has already come. It replaces any other retry and
-// resets the count of failures. Use it when an earlier reconcile could achieve nothing.
-func (s *Schedule) At(cluster string, moment time.Time) {
+// RequeueAt schedules a retry of the cluster at the given time, or immediately if that has already come. It replaces any other
+// retry and resets the count of failures. Use it when an earlier reconcile could achieve nothing.
+func (s *Schedule) RequeueAt(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.failures, cluster)
 	s.setDue(Trigger{Retry, cluster}, moment)
 }
 
-// NoLaterThan moves the cluster's next retry forward to the given time, but no closer than [Config.Soon] from now.
-func (s *Schedule) NoLaterThan(cluster string, moment time.Time) {
+// RequeueNoLaterThan moves the cluster's next retry forward to the given time, but no closer than [Config.WaitInterval] from now.
+func (s *Schedule) RequeueNoLaterThan(cluster string, moment time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if soonest := time.Now().Add(s.cfg.Soon); moment.Before(soonest) {
+	if soonest := time.Now().Add(s.cfg.WaitInterval); moment.Before(soonest) {
 		moment = soonest
 	}
 	if due, set := s.due[Trigger{Retry, cluster}]; !set || moment.Before(due) {
@@ -244,8 +245,8 @@ func (s *Schedule) NoLaterThan(cluster string, moment time.Time) {
 	}
 }
 
-// Due returns the time of the cluster's next drift check.
-func (s *Schedule) Due(cluster string) time.Time {
+// NextDriftCheck returns the time of the cluster's next drift check.
+func (s *Schedule) NextDriftCheck(cluster string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, own := s.drift[cluster]; !own {

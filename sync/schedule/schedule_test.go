@@ -17,7 +17,7 @@ import (
 func calm() Config {
 	return Config{
 		Poll: 1000 * time.Hour, Drift: "0 0 1 1 *", DriftJitter: time.Nanosecond,
-		Soon: 5 * time.Second, FirstRetry: 10 * time.Second, MaxRetry: time.Minute,
+		WaitInterval: 5 * time.Second, FirstRetry: 10 * time.Second, MaxRetry: time.Minute,
 		Rand: func() float64 { return 0 },
 	}
 }
@@ -145,7 +145,7 @@ func TestJitterKeepsWithinATenth(t *testing.T) {
 		cfg.Rand = nil
 		s := newSchedule(t, cfg)
 		for range 100 {
-			if d := s.RequeueSoon("ha", 0); d < cfg.Soon || d > cfg.Soon+cfg.Soon/10 {
+			if d := s.RequeueSoon("ha", 0); d < cfg.WaitInterval || d > cfg.WaitInterval+cfg.WaitInterval/10 {
 				t.Fatalf("asked for after %v", d)
 			}
 		}

@@ -38,14 +38,14 @@ type Input struct {
 	StaleRead condition.Condition
 	Drift     Drift
 
-	// Proceeds is set if the plan was applied. Otherwise Pause or Hold may give the reason.
-	Proceeds bool
-	Pause    condition.Condition
-	Hold     Hold
-	Approval Approval
-	Report   apply.Report
-	// Awaits is what an empty plan waits for outside AWS.
-	Awaits condition.Condition
+	// AppliesPlan is set if the plan was applied. Otherwise Pause or Hold may give the reason.
+	AppliesPlan bool
+	Pause       condition.Condition
+	Hold        Hold
+	Approval    Approval
+	Report      apply.Report
+	// ExternalWait is what an empty plan waits for outside AWS.
+	ExternalWait condition.Condition
 
 	// Restore is set while an etcd restore is running or confirmed.
 	Restore condition.Condition
@@ -55,8 +55,8 @@ type Input struct {
 	Warnings []condition.Condition
 	Notices  []condition.Condition
 	Images   Images
-	// Stopped is set if the cluster is scaled to zero as its manifests ask, and Gone if it is deleted as they ask.
-	Stopped, Gone bool
+	// Stopped is set if the cluster is scaled to zero as its manifests ask, and Deleted if it is deleted as they ask.
+	Stopped, Deleted bool
 	// Summary says what the reconcile did; see [Status.Summary].
 	Summary string
 }
@@ -185,13 +185,13 @@ func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.C
 
 // listWaits returns the waits of the report, except for steps that only wait for the pause or the rules.
 func (in Input) listWaits() []condition.Condition {
-	return slices.DeleteFunc(in.Report.Waits(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
+	return slices.DeleteFunc(in.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
 }
 
 // uniqueConditions returns the conditions without zero values and duplicates.
 func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 	for _, c := range all {
-		if c.Code != "" && !slices.ContainsFunc(kept, c.Same) {
+		if c.Code != "" && !slices.ContainsFunc(kept, c.HasSameCodeAndSubject) {
 			kept = append(kept, c)
 		}
 	}
@@ -200,7 +200,7 @@ func uniqueConditions(all []condition.Condition) (kept []condition.Condition) {
 
 // mainReason returns the main condition that the reconcile waits for or failed with.
 func (in Input) mainReason() condition.Condition {
-	why := in.Report.Why()
+	why := in.Report.MainCondition()
 	switch {
 	case in.hasFailure():
 		return in.Failure
@@ -212,8 +212,8 @@ func (in Input) mainReason() condition.Condition {
 		why = in.holdReason()
 	case in.isBlockedByImage():
 		return in.Plan.Blocked[0]
-	case in.Report.State() == apply.Done && in.Awaits.Code != "":
-		return in.Awaits
+	case in.Report.State() == apply.Done && in.ExternalWait.Code != "":
+		return in.ExternalWait
 	}
 	// AWS's error only says that a resource is still in use, so name what uses it.
 	if blockers := in.deletionBlockers(); len(blockers) > 0 && in.Report.State() == apply.Waiting {
@@ -241,7 +241,7 @@ func (in Input) deletionBlockers() (blockers []string) {
 		return nil
 	}
 	for _, l := range in.State.Leftovers {
-		if l.InTheWay {
+		if l.BlocksDeletion {
 			blockers = append(blockers, fmt.Sprintf("%s %s: %s", l.Kind, l.ID, l.Reason))
 		}
 	}
@@ -261,7 +261,7 @@ func (in Input) isPlanDone() bool {
 	if in.hasFailure() || in.Hold.Active || in.isRefused() {
 		return false
 	}
-	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.Last()
+	return in.Plan.Empty() && len(in.Plan.Blocked) == 0 && in.Plan.UpgradeStep.IsLast()
 }
 
 // isApplied reports whether nothing is left to change or to wait for.
@@ -316,11 +316,11 @@ func (in Input) isFinishingWork() bool {
 		}
 	}
 	for _, o := range in.Report.Outcomes {
-		if o.State == apply.Waiting && o.Behind.IsZero() && o.Reason.Code != in.Report.Paused.Code {
+		if o.State == apply.Waiting && o.BlockedBy.IsZero() && o.Reason.Code != in.Report.Paused.Code {
 			return true
 		}
 	}
-	return in.Report.Acted() || len(in.Report.Settling) > 0
+	return in.Report.Acted() || len(in.Report.NotReady) > 0
 }
 
 // isUnreachable reports whether the manifests are applied, and the only problem is that Kubernetes or etcd does not answer.
@@ -329,7 +329,7 @@ func (in Input) isUnreachable() bool {
 		return false
 	}
 	isKnownFault := func(c condition.Condition) bool { return !c.IsUnobservable() }
-	return in.Report.State() == apply.Waiting && !slices.ContainsFunc(in.Report.Waits(), isKnownFault)
+	return in.Report.State() == apply.Waiting && !slices.ContainsFunc(in.Report.WaitReasons(), isKnownFault)
 }
 
 func (in Input) describeOperation(s Status) Operation {
@@ -342,7 +342,7 @@ func (in Input) describeOperation(s Status) Operation {
 		Halted:    in.Report.Halted && !in.Report.Superseded,
 	}
 	if step := in.Plan.UpgradeStep; step != nil {
-		o.UpgradeStep = fmt.Sprintf("upgrade step %d of %d, to %s", step.Number, step.Of, step.Version)
+		o.UpgradeStep = fmt.Sprintf("upgrade step %d of %d, to %s", step.Number, step.Total, step.Version)
 	}
 	if o.Halted {
 		o.Halt = in.describeHalt(s.Conditions)
@@ -352,7 +352,7 @@ func (in Input) describeOperation(s Status) Operation {
 
 func (in Input) operationKind() OperationKind {
 	switch {
-	case in.Plan.IsTeardown() && !in.Gone:
+	case in.Plan.IsTeardown() && !in.Deleted:
 		return Teardown
 	case in.Restore.Code != "":
 		return Restore
@@ -372,7 +372,7 @@ func (in Input) operationKind() OperationKind {
 
 // isActiveRepair reports whether Quorate or AWS is working on the repair. It is false for a repair that only tells a user what
 // to do.
-func isActiveRepair(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.Person() }
+func isActiveRepair(r controlplane.Repair) bool { return r.Acted || !r.Reason.Who.IsPerson() }
 
 // haltCodes are the codes of the conditions that give the cause and the remedy of a halted rollout.
 var haltCodes = []condition.Code{condition.RollHalted, condition.HealthRegressed, condition.RemovalHalted}

@@ -125,7 +125,7 @@ func (i *incident) observeHealth(report health.Report, now time.Time) []Event {
 		events = append(events, i.describeRecovery()) // the outage is over, although the incident is not
 	}
 	i.markFindingsSent(report.Findings...)
-	return append(events, i.emitEvent(kind, report.Why())...)
+	return append(events, i.emitEvent(kind, report.WorstFinding())...)
 }
 
 // setHealthState sets the current state, and reports whether a second health report has confirmed it.
@@ -157,7 +157,7 @@ func (i *incident) isStillPending(report health.Report) bool {
 func (i *incident) emitNewFinding(kind EventKind, report health.Report) []Event {
 	findings := report.Findings
 	if kind != EventDegraded {
-		findings = []condition.Condition{report.Why()}
+		findings = []condition.Condition{report.WorstFinding()}
 	}
 	for _, c := range findings {
 		isNew := !slices.Contains(i.Sent, findingKey(c)) && !health.IsAboutAccess(c)

@@ -20,9 +20,9 @@ type Layout struct {
 	// ControlPlane is empty if the reconcile did not observe the control plane.
 	ControlPlane []Node  `json:"controlPlane,omitempty"`
 	Workers      []Group `json:"workers,omitempty"`
-	// Stages are the groups whose instances are to be replaced, in order. StagesTake is their estimated total duration.
-	Stages     []render.Stage `json:"stages,omitempty"`
-	StagesTake time.Duration  `json:"-"`
+	// Stages are the groups whose instances are to be replaced, in order. StagesDuration is their estimated total duration.
+	Stages         []render.Stage `json:"stages,omitempty"`
+	StagesDuration time.Duration  `json:"-"`
 	// ZoneLoss is what the loss of each zone would cost a healthy cluster. Show it only while [health.Report.IsSteady].
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 }
@@ -35,8 +35,8 @@ type Node struct {
 	Launched time.Time `json:"launched,omitzero"`
 	// State is "ready", "recovering", or "leaving" if the node is being replaced.
 	State string `json:"state"`
-	// Turn is the position of the node's group in the rollout, starting at 1. It is 0 if the node is not replaced.
-	Turn int `json:"turn,omitempty"`
+	// RolloutPosition is the position of the node's group in the rollout, starting at 1. It is 0 if the node is not replaced.
+	RolloutPosition int `json:"turn,omitempty"`
 	// Balancer is the node's worst state in any load balancer: "healthy", "unhealthy", "draining" or "out". It is empty
 	// without load balancers.
 	Balancer string                `json:"loadBalancer,omitempty"`
@@ -65,8 +65,8 @@ type Group struct {
 	Max       int      `json:"max"`
 	InService int      `json:"inService"`
 	// Old is the number of instances that are to be replaced.
-	Old  int `json:"old"`
-	Turn int `json:"turn,omitempty"`
+	Old             int `json:"old"`
+	RolloutPosition int `json:"turn,omitempty"`
 	// Nodes are the group's instances.
 	Nodes []Worker `json:"nodes,omitempty"`
 }
@@ -86,7 +86,7 @@ type Worker struct {
 }
 
 func (in Input) describeLayout() Layout {
-	l := Layout{Stages: in.Rollout.Stages, StagesTake: time.Duration(in.Rollout.Seconds) * time.Second}
+	l := Layout{Stages: in.Rollout.Stages, StagesDuration: time.Duration(in.Rollout.Seconds) * time.Second}
 	if len(topology.EtcdVolumes(in.State.Topology)) > 0 {
 		l.ZoneLoss = zoneloss.Assess(in.State.Topology, in.State.Facts.Desired)
 	}
@@ -110,7 +110,7 @@ func (l Layout) stageNumber(group topology.Ref) int {
 }
 
 func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
-	out := Group{Name: strings.TrimSuffix(g.Name, "."+in.Cluster.Name), Zones: g.Zones, Min: g.Min, Max: g.Max, Turn: turn}
+	out := Group{Name: strings.TrimSuffix(g.Name, "."+in.Cluster.Name), Zones: g.Zones, Min: g.Min, Max: g.Max, RolloutPosition: turn}
 	for _, m := range in.State.Instances {
 		if m.Group == g.Ref() && m.InService() {
 			out.InService++
@@ -126,7 +126,7 @@ func (in Input) describeGroup(g topology.AutoScalingGroup, turn int) Group {
 }
 
 func describeNode(m controlplane.Node, turn int) Node {
-	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", Turn: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
+	n := Node{Group: m.Group.Name, Zone: m.Zone, Instance: m.Instance, Launched: m.Launched, State: "ready", RolloutPosition: turn, Balancer: worstBalancerState(m.Balancers), Missing: m.NotReady}
 	isDeregistered := n.Balancer == "draining" || n.Balancer == "out"
 	switch {
 	case !m.Leaving.IsZero(), turn == 1 && isDeregistered: // a replacement starts with the deregistration
@@ -135,7 +135,7 @@ func describeNode(m controlplane.Node, turn int) Node {
 		n.State = "recovering"
 	}
 	for _, s := range m.Members {
-		n.Members = append(n.Members, Member{Etcd: s.Etcd, Name: s.Name, Role: describeRole(s), Behind: s.Behind, Attached: s.Attached, Reason: s.Reason})
+		n.Members = append(n.Members, Member{Etcd: s.Etcd, Name: s.Name, Role: describeRole(s), Behind: s.RaftLag, Attached: s.Attached, Reason: s.Reason})
 	}
 	return n
 }
@@ -146,7 +146,7 @@ func describeRole(s controlplane.Member) string {
 		return s.Health.String()
 	case s.Learner:
 		return "learner"
-	case s.Leads:
+	case s.IsLeader:
 		return "leader"
 	}
 	return "follower"
@@ -162,7 +162,7 @@ func worstBalancerState(all []rollout.Balancer) string {
 			worst = max(worst, 4)
 		case b.State == rollout.Draining:
 			worst = max(worst, 3)
-		case !b.Serves:
+		case !b.Healthy:
 			worst = max(worst, 2)
 		default:
 			worst = max(worst, 1)

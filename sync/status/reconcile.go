@@ -29,12 +29,12 @@ type Reconcile struct {
 	// resources block a deletion.
 	Stuck bool
 	// Observed means that AWS was read, so that Paused and Stopped are known.
-	Observed, Paused, Stopped, Gone bool
+	Observed, Paused, Stopped, Deleted bool
 
 	// Steps are the steps that ran, without those that waited for an earlier step.
 	Steps []Step
-	// Waits has the code of every condition that the reconcile waited for.
-	Waits []condition.Code
+	// WaitCodes has the code of every condition that the reconcile waited for.
+	WaitCodes []condition.Code
 	// Drift counts the drifted resources by the risk of correcting them.
 	Drift           map[diff.Risk]int
 	Images          Images
@@ -97,8 +97,8 @@ func EtcdOperations() []string { return controlplane.MaintenanceOperations }
 type Change struct {
 	// Render is nil if there is no plan, or if it is empty.
 	Render func() render.Plan
-	// Proceeds is set if the plan was applied.
-	Proceeds bool
+	// AppliesPlan is set if the plan was applied.
+	AppliesPlan bool
 	// Maintenance is set if no new commit asked for the change. CorrectsDrift is set if it undoes a change made outside Git.
 	Maintenance, CorrectsDrift bool
 	// OnlyRemoves is set if instances are removed, and none of them is replaced.
@@ -132,7 +132,7 @@ func (in Input) describeReconcile(s Status) Reconcile {
 		Observed: !in.hasFailure() || in.State.Topology.Len() > 0,
 		Paused:   in.Pause.Code != "",
 		Stopped:  in.Stopped,
-		Gone:     in.Gone,
+		Deleted:  in.Deleted,
 		Drift:    in.countDrift(),
 		Images:   in.Images,
 		Change:   in.describeChange(),
@@ -142,15 +142,15 @@ func (in Input) describeReconcile(s Status) Reconcile {
 	}
 	for _, o := range in.Report.Outcomes {
 		switch {
-		case !o.Behind.IsZero():
+		case !o.BlockedBy.IsZero():
 		case o.Refused():
 			r.Steps = append(r.Steps, Step{o.Effect.String(), "refused"})
 		default:
 			r.Steps = append(r.Steps, Step{o.Effect.String(), string(o.State)})
 		}
 	}
-	for _, wait := range in.Report.Waits() {
-		r.Waits = append(r.Waits, wait.Code)
+	for _, wait := range in.Report.WaitReasons() {
+		r.WaitCodes = append(r.WaitCodes, wait.Code)
 	}
 	if seen := in.Report.Status; seen != nil {
 		for _, u := range seen.EtcdUsage() {
@@ -222,7 +222,7 @@ func (in Input) countDrift() map[diff.Risk]int {
 
 func (in Input) describeChange() Change {
 	c := Change{
-		Proceeds:      in.Proceeds,
+		AppliesPlan:   in.AppliesPlan,
 		Maintenance:   in.Drift.Known,
 		CorrectsDrift: in.Drift.Correcting,
 		OnlyRemoves:   in.onlyRemovesInstances(),

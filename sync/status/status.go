@@ -105,12 +105,12 @@ func (s Status) SyncReason() condition.Condition {
 	return s.Conditions[0]
 }
 
-// Why returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
-func (s Status) Why() condition.Condition {
-	lacksAccess := s.Health.Why().Code == condition.HealthNoAccess && s.Sync == Synced
+// MainCondition returns the one reason to show for the cluster. A health problem takes precedence over the sync reason.
+func (s Status) MainCondition() condition.Condition {
+	lacksAccess := s.Health.WorstFinding().Code == condition.HealthNoAccess && s.Sync == Synced
 	isUnhealthy := s.Health.NeedsAttention() && len(s.Health.Findings) > 0
 	if isUnhealthy || lacksAccess {
-		return s.Health.Why()
+		return s.Health.WorstFinding()
 	}
 	return s.SyncReason()
 }

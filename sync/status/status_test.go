@@ -25,7 +25,7 @@ var (
 func of(code condition.Code) condition.Condition { return condition.Of(code) }
 
 func waitingFor(codes ...condition.Code) Input {
-	in := Input{Plan: roll, Proceeds: true}
+	in := Input{Plan: roll, AppliesPlan: true}
 	for _, code := range codes {
 		in.Report.Outcomes = append(in.Report.Outcomes, apply.Outcome{Ref: nodes, State: apply.Waiting, Reason: of(code)})
 	}
@@ -79,7 +79,7 @@ func TestBuild(t *testing.T) {
 		"reported drift":           {Input{Drift: Drift{Reported: of(condition.DriftBlocked)}}, want{Blocked, condition.DriftBlocked, RequeueNever}},
 		"drift beside a rollout":   {rollingWithDrift, want{Progressing, condition.InstanceReplaced, RequeueSoon}},
 		"the cluster is unreachable": {
-			Input{Drift: Drift{Known: true}, Report: apply.Report{Settling: []condition.Condition{of(condition.KubernetesSilent)}}},
+			Input{Drift: Drift{Known: true}, Report: apply.Report{NotReady: []condition.Condition{of(condition.KubernetesSilent)}}},
 			want{Waiting, condition.KubernetesSilent, RequeueUnreachable},
 		},
 	} {

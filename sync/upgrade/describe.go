@@ -66,7 +66,7 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 	var versions, goals []string
 	var rows [][2]string
 	clusters := map[[2]string][]string{}
-	for _, c := range edits.Made {
+	for _, c := range edits.Changes {
 		row := [2]string{c.From, c.To}
 		if clusters[row] == nil {
 			rows = append(rows, row)
@@ -81,7 +81,7 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 	if len(versions) > 0 {
 		goals = append(goals, "Kubernetes "+printable.JoinFirst(versions, 3, ", "))
 	}
-	if slices.ContainsFunc(edits.Made, func(c Change) bool { return c.InstanceGroup != "" }) {
+	if slices.ContainsFunc(edits.Changes, func(c Change) bool { return c.InstanceGroup != "" }) {
 		goals = append(goals, "new images")
 	}
 	var body strings.Builder
@@ -93,7 +93,7 @@ func describePullRequest(environment, branch string, edits Edits) host.Descripti
 		fmt.Fprintf(&body, "\n**Not included:**\n\n    %s\n", printable.JoinFirst(edits.Failed, maxRows, "\n    "))
 	}
 	fmt.Fprintf(&body, "\nQuorate updates this pull request until a user pushes to `%s`. Close it to skip these versions; later environments then wait, too.\n", branch)
-	encoded, _ := json.Marshal(targetsOf(edits.Made)) // a map of strings always encodes
+	encoded, _ := json.Marshal(targetsOf(edits.Changes)) // a map of strings always encodes
 	fmt.Fprintf(&body, "\n<!-- quorate:upgrade %s -->\n", encoded)
 	name := cmp.Or(printable.Shorten(printable.Line(environment), 60), "clusters")
 	return host.Description{Title: fmt.Sprintf("Upgrade %s to %s", name, strings.Join(goals, " and ")), Body: body.String()}

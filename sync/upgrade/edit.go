@@ -34,9 +34,9 @@ type Editor struct {
 // Edits are the outcome of [Editor.Edit].
 type Edits struct {
 	// Files are the new contents of the edited files, by their paths in the listing.
-	Files  map[string][]byte
-	Made   []Change
-	Failed []Note
+	Files   map[string][]byte
+	Changes []Change
+	Failed  []Note
 	// Digests are the manifest digests of the changed clusters, after the edits.
 	Digests []string
 }
@@ -68,7 +68,7 @@ func (e Editor) Edit(changes []Change) Edits {
 		}
 		err := s.applyChange(c)
 		if err == nil {
-			out.Made = append(out.Made, c)
+			out.Changes = append(out.Changes, c)
 			changed[c.Cluster] = true
 			continue
 		}

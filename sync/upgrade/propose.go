@@ -39,9 +39,9 @@ type Proposer struct {
 	Order func(path string) rules.Verdict
 	// IsSettled reports whether a cluster has applied the head and has been healthy with it.
 	IsSettled func(cluster string) bool
-	// Leads reports whether this service is still the leader. It is called before each write to the Git host.
-	Leads func(context.Context) bool
-	Log   *slog.Logger
+	// IsLeader reports whether this service is still the leader. It is called before each write to the Git host.
+	IsLeader func(context.Context) bool
+	Log      *slog.Logger
 }
 
 // runTimeout bounds one run over all environments.
@@ -75,7 +75,7 @@ func (p *Proposer) Run(ctx context.Context) {
 		}
 		retry := staleHead != "" && staleHead != commit && schedule != ""
 		shouldRun := due || retry
-		if !shouldRun || !p.Leads(ctx) {
+		if !shouldRun || !p.IsLeader(ctx) {
 			continue
 		}
 		staleHead = ""
@@ -177,14 +177,14 @@ func (r proposalRun) proposeEnvironment(ctx context.Context, environment string,
 	for _, failed := range edits.Failed {
 		log.Warn("cannot upgrade", "cluster", failed.Cluster, "reason", failed.String())
 	}
-	if len(edits.Made) == 0 {
+	if len(edits.Changes) == 0 {
 		return nil
 	}
 	pr, err := r.author.FindPullRequest(ctx, r.Branch, name)
 	if err != nil {
 		return err
 	}
-	if !pr.Open && alreadyProposed(pr, edits.Made) {
+	if !pr.Open && alreadyProposed(pr, edits.Changes) {
 		log.Info("upgrade was already proposed", "pull", pr.Number, "merged", pr.Merged)
 		return nil
 	}
@@ -208,7 +208,7 @@ func (r proposalRun) proposeEnvironment(ctx context.Context, environment string,
 		return nil
 	case !branch.Replaceable && !r.wasMerged(ctx, pr, branch):
 		log.Warn("upgrade branch has commits of a user, and is left alone; merge or delete it", "pull", pr.Number)
-		return r.reportUserCommits(ctx, pr, name, edits.Made)
+		return r.reportUserCommits(ctx, pr, name, edits.Changes)
 	case pr.Open && r.branchHasEdits(pr, branch, edits) && pr.Equal(text):
 		return nil
 	}
@@ -247,17 +247,17 @@ func (r proposalRun) branchHasEdits(pr host.OwnPullRequest, branch gitrepo.Branc
 // request.
 func (r proposalRun) pushAndOpen(ctx context.Context, pr host.OwnPullRequest, name string, branch gitrepo.Branch, edits Edits, text host.Description) (_ int, err error) {
 	record := approval.UpgradePullRequest{Number: pr.Number, Head: branch.Tip, Manifests: edits.Digests}
-	if !r.Leads(ctx) {
+	if !r.IsLeader(ctx) {
 		return 0, errDeposed
 	}
 	if !pr.Open || !r.branchHasEdits(pr, branch, edits) {
-		commit := gitrepo.NewCommit{Parent: r.commit, Message: commitMessage(text.Title, edits.Made), Files: edits.Files}
+		commit := gitrepo.NewCommit{Parent: r.commit, Message: commitMessage(text.Title, edits.Changes), Files: edits.Files}
 		if record.Head, err = r.Mirror.PushBranch(ctx, name, branch.Tip, commit); err != nil {
 			return 0, err
 		}
 	}
 	switch {
-	case !r.Leads(ctx):
+	case !r.IsLeader(ctx):
 		err = errDeposed
 	case pr.Open:
 		err = r.author.EditPullRequest(ctx, pr.Number, text, false)
@@ -272,7 +272,7 @@ func (r proposalRun) pushAndOpen(ctx context.Context, pr host.OwnPullRequest, na
 
 // reportUserCommits explains in a comment that the pull request is no longer updated, because a user has pushed to its branch.
 func (r proposalRun) reportUserCommits(ctx context.Context, pr host.OwnPullRequest, branch string, changes []Change) error {
-	if pr.Number == 0 || !r.Leads(ctx) {
+	if pr.Number == 0 || !r.IsLeader(ctx) {
 		return nil
 	}
 	body := fmt.Sprintf("A user has pushed to `%s`, so Quorate no longer updates that branch. Merge or delete it to get further upgrades.", branch)
@@ -297,7 +297,7 @@ func (r proposalRun) closeObsolete(ctx context.Context, environment string) erro
 	if err != nil {
 		return err
 	}
-	if !branch.Replaceable || branch.Merged || !r.Leads(ctx) {
+	if !branch.Replaceable || branch.Merged || !r.IsLeader(ctx) {
 		return nil
 	}
 	r.Log.Info("upgrade is obsolete", "environment", environment, "pull", pr.Number)

@@ -150,7 +150,7 @@ func (f *fixture) expect(want ...string) {
 			return rules.Verdict{Answer: rules.Proceed}
 		},
 		IsSettled: func(string) bool { return !f.rolling },
-		Leads:     func(context.Context) bool { return !f.deposed },
+		IsLeader:  func(context.Context) bool { return !f.deposed },
 	}
 	if err := p.ProposeAll(f.Context(), cmp.Or(f.stale, f.tip("main")), book); (err != nil) != (f.deposed || f.stale != "") {
 		f.Fatalf("ProposeAll: %v", err)

@@ -70,8 +70,8 @@ func TestAMemberIsHealthyOrUnhealthyOnlyIfAMajorityAgreesInBothRounds(t *testing
 			case known:
 				want = quorum.Unhealthy
 			}
-			if m := r.Members[i]; m.Health != want || r.Silent[m.Name] != b.unheard || (r.Reasons[m.Name] == "") != (want == quorum.Healthy) {
-				t.Fatalf("%v: want %q to be %s; silent %t, reason %q", r.Members, m.Name, want, r.Silent[m.Name], r.Reasons[m.Name])
+			if m := r.Members[i]; m.Health != want || r.Unresponsive[m.Name] != b.unheard || (r.Reasons[m.Name] == "") != (want == quorum.Healthy) {
+				t.Fatalf("%v: want %q to be %s; silent %t, reason %q", r.Members, m.Name, want, r.Unresponsive[m.Name], r.Reasons[m.Name])
 			}
 		}
 		for _, b := range behaviours {

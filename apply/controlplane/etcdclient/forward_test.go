@@ -62,7 +62,7 @@ func TestMembersAreAskedThroughKubernetesAlone(t *testing.T) {
 	}
 	want := every(quorum.Healthy)
 	want["b"] = quorum.Unhealthy
-	if report := expect(t, through(moved), main, want); !report.Silent["b"] || !strings.Contains(report.Reasons["b"], "connection refused") {
-		t.Errorf("silent %v, %v", report.Silent, report.Reasons)
+	if report := expect(t, through(moved), main, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "connection refused") {
+		t.Errorf("silent %v, %v", report.Unresponsive, report.Reasons)
 	}
 }

@@ -21,7 +21,7 @@ func buildReport(c Cluster, first, second round, raised alarms) Report {
 	after := findConsensus(second)
 	t := evaluation{before: before, after: after, first: first, second: second, alarms: raised}
 	t.instability = describeInstability(before, after, raised)
-	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Silent: map[string]bool{}, Sizes: map[string]Size{}, Behind: map[string]uint64{}}
+	r := Report{Cluster: quorum.Cluster{Name: c.Name}, Reasons: map[string]string{}, Unresponsive: map[string]bool{}, Sizes: map[string]Size{}, RaftLag: map[string]uint64{}}
 	r.NoSpace = raised.noSpace
 	r.ClusterID = cmp.Or(after.cluster, before.cluster)
 	r.Leaderless = first.isLeaderless() && second.isLeaderless()
@@ -37,11 +37,11 @@ func buildReport(c Cluster, first, second round, raised alarms) Report {
 			r.Reasons[m.Name] = reason
 		}
 		if m.Address.IsValid() && t.describeSilence(m) != "" {
-			r.Silent[m.Name] = true
+			r.Unresponsive[m.Name] = true
 		}
 		if a, answered := second[m.Name]; answered && a.err == nil {
 			r.Sizes[m.Name] = a.size
-			r.Behind[m.Name] = after.index - min(a.applied, after.index)
+			r.RaftLag[m.Name] = after.index - min(a.applied, after.index)
 			r.Revision = max(r.Revision, a.revision)
 			r.Versions = slices.Compact(slices.Sorted(slices.Values(append(r.Versions, a.version))))
 		}

@@ -111,7 +111,7 @@ func TestWhatTwoRoundsOfAnswersSay(t *testing.T) {
 
 func TestAReportTellsHowFarMembersAreBehind(t *testing.T) {
 	second := fine(1000).with("b", func(a *memberStatus) { a.applied = 990 }).with("c", silent)
-	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(wanted(), fine(500), second, alarms{}).Behind); d != "" {
+	if d := cmp.Diff(map[string]uint64{"a": 0, "b": 10}, buildReport(wanted(), fine(500), second, alarms{}).RaftLag); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
 }
@@ -176,7 +176,7 @@ func TestAMemberWithAnotherNameIsNotTakenForTheWantedOne(t *testing.T) {
 	}
 	r := buildReport(wanted(), renamed(fine(500)), renamed(fine(510)), alarms{})
 	want := map[string]quorum.Health{"a": quorum.Healthy, "b": quorum.Unhealthy, "c": quorum.Healthy, "x": quorum.Unknown}
-	if diff := cmp.Diff(want, healths(r)); diff != "" || !r.Silent["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
+	if diff := cmp.Diff(want, healths(r)); diff != "" || !r.Unresponsive["b"] || !strings.HasSuffix(r.Reasons["b"], "another member answers at 172.20.2.5:4001: x") {
 		t.Errorf("%s\n%s", diff, r.Reasons["b"])
 	}
 }

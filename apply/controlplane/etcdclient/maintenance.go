@@ -41,9 +41,9 @@ func (s Size) Free() int64 { return max(0, s.File-s.InUse) }
 // Percent returns bytes as a percentage of the member's quota.
 func (s Size) Percent(bytes int64) float64 { return 100 * float64(bytes) / float64(s.Limit()) }
 
-// Largest combines the worst values of the members that answered: the largest sizes and the smallest quota. One member
+// WorstSize combines the worst values of the members that answered: the largest sizes and the smallest quota. One member
 // that reaches its quota makes all of them reject writes.
-func (r Report) Largest() (worst Size) {
+func (r Report) WorstSize() (worst Size) {
 	for _, s := range r.Sizes {
 		worst = Size{File: max(worst.File, s.File), InUse: max(worst.InUse, s.InUse), Quota: min(cmp.Or(worst.Quota, s.Limit()), s.Limit())}
 	}

@@ -82,7 +82,7 @@ func pemFile(t *testing.T, path, kind string, der []byte) string {
 	return path
 }
 
-// managed runs members as etcd-manager does: with its names and ports, and a client port that wants certificates
+// managed3 runs members as etcd-manager does: with its names and ports, and a client port that wants certificates
 // and shows one for the member's names and 127.0.0.1, never for the instance's address.
 func managed3(t *testing.T, a authority, cluster, etcd string, port uint16) Cluster {
 	t.Helper()
@@ -186,8 +186,8 @@ func TestAMemberOfAnotherClusterAtTheSameAddressIsNotTakenForOurs(t *testing.T) 
 	}
 	want := every(quorum.Healthy)
 	want["b"] = quorum.Unhealthy
-	if report := expect(t, p, ours, want); !report.Silent["b"] || !strings.Contains(report.Reasons["b"], "another etcd cluster answers") {
-		t.Errorf("silent %v, %v", report.Silent, report.Reasons)
+	if report := expect(t, p, ours, want); !report.Unresponsive["b"] || !strings.Contains(report.Reasons["b"], "another etcd cluster answers") {
+		t.Errorf("silent %v, %v", report.Unresponsive, report.Reasons)
 	}
 }
 

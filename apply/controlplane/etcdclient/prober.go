@@ -44,9 +44,9 @@ type Prober struct {
 	// Guard is called before every call that changes something, and its error stops the call. A nil Guard refuses all such
 	// calls, so that an observing prober changes nothing by mistake.
 	Guard Guard
-	// Pause is the time between the two rounds of probes. 0 means one second, etcd's default election timeout, so that the
+	// ProbeInterval is the time between the two rounds of probes. 0 means one second, etcd's default election timeout, so that the
 	// second round notices a leader that was lost during the first.
-	Pause time.Duration
+	ProbeInterval time.Duration
 	// Timeout bounds each request; 0 means two seconds. Requests are not retried.
 	Timeout time.Duration
 
@@ -80,9 +80,9 @@ type Report struct {
 	Leaderless bool
 	Leader     string            // name, if a majority agrees on one
 	Reasons    map[string]string // by member: what keeps it from being healthy
-	// Silent is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
+	// Unresponsive is the set of members that did not answer, by name. Such a member may be reported as unhealthy only because
 	// Quorate's own connection to it is down, so callers need another check before they act on it.
-	Silent map[string]bool
+	Unresponsive map[string]bool
 	// Listed has the names in the member list that a majority agrees on, sorted by ID; nil without such a majority. A member
 	// without a name appears as its hexadecimal ID. A desired member that is not listed counts in Members as a voter that is
 	// down.
@@ -97,8 +97,8 @@ type Report struct {
 	// Revision is the newest that a member has applied.
 	Revision int64
 	Sizes    map[string]Size // by member, of those that answered
-	// Behind is how many raft log entries each member has yet to apply. It only has the members that answered.
-	Behind map[string]uint64
+	// RaftLag is how many raft log entries each member has yet to apply. It only has the members that answered.
+	RaftLag map[string]uint64
 	// Versions are the distinct etcd versions that the members run, sorted.
 	Versions []string
 }
@@ -139,7 +139,7 @@ func (p Prober) observeCluster(ctx context.Context, c Cluster) (_ Report, panicE
 	s := p.connect(ctx, c)
 	defer s.close()
 	first := s.probeAll(ctx)
-	pause := time.After(cmp.Or(p.Pause, time.Second))
+	pause := time.After(cmp.Or(p.ProbeInterval, time.Second))
 	quotas := s.scrapeQuotas(ctx, first)
 	select {
 	case <-pause:

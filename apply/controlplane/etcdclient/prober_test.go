@@ -123,7 +123,7 @@ func urls(t *testing.T, text string) []url.URL {
 }
 
 func prober() Prober {
-	return Prober{Guard: func(context.Context, string) error { return nil }, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
+	return Prober{Guard: func(context.Context, string) error { return nil }, ProbeInterval: 50 * time.Millisecond, Timeout: 5 * time.Second}
 }
 
 // expect looks until the healths are these: right after a start or a loss, members need a moment to agree.
@@ -298,7 +298,7 @@ func TestAMemberAtTheAddressOfAnotherIsNotMistakenForIt(t *testing.T) {
 
 func TestABugInAskingMakesAMemberUnknown(t *testing.T) {
 	r := newRing(t, "a", "b", "c")
-	p := Prober{Pause: time.Millisecond, Timeout: time.Minute, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	p := Prober{ProbeInterval: time.Millisecond, Timeout: time.Minute, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == r.Members[0].Address.String() {
 			panic("a bug")
 		}
@@ -322,7 +322,7 @@ func TestACancelledObservationKnowsNoMember(t *testing.T) {
 	r := newRing(t, "a", "b", "c")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	p := Prober{Pause: time.Hour}
+	p := Prober{ProbeInterval: time.Hour}
 	if got := healths(p.Observe(ctx, []Cluster{r.Cluster})[0]); cmp.Diff(every(quorum.Unknown), got) != "" {
 		t.Error(cmp.Diff(every(quorum.Unknown), got))
 	}

@@ -1,15 +1,15 @@
 // Package repair diagnoses an Auto Scaling group and chooses the next repair action.
 //
-// Start with [Node.Judge] for control-plane groups, and [Workers.Judge] for the others. Both are pure functions from facts to
-// one [Advice]. They apply a list of rules in order, and the first rule that matches decides.
+// Start with [Node.NextAction] for control-plane groups, and [Workers.NextAction] for the others. Both are pure functions from
+// facts to one [Advice]. They apply a list of rules in order, and the first rule that matches decides.
 //
 // AWS repairs most faults itself, so a group first gets a grace period. Then comes the smallest remedy that can help: detach a
 // volume from a dead instance, terminate an instance so that its group replaces it, or halt a rollout and roll the group back to
 // the last launch template version that worked. Each remedy is tried once, or a few times. After that an operator must act.
 //
-// One failing health check is never enough to terminate a control-plane instance; see [Witness]. Whether the termination is safe
-// now is not decided here: apply/controlplane checks the quorum gate first. Actions are recorded on the group as a [Mark], so
-// that the service can continue after a restart.
+// One failing health check is never enough to terminate a control-plane instance; see [HealthCheck]. Whether the termination is
+// safe now is not decided here: apply/controlplane checks the quorum gate first. Actions are recorded on the group as a [Mark],
+// so that the service can continue after a restart.
 package repair
 
 import (
@@ -62,10 +62,10 @@ type Advice struct {
 	Group topology.Ref
 	// Volume and Instance are the AWS ids of what is acted upon.
 	Volume, Instance string
-	// Doubt is set if it is unknown whether the instance is broken.
-	Doubt bool
-	// Attached is when the volume was attached to the instance.
-	Attached time.Time
+	// Inconclusive is set if it is unknown whether the instance is broken.
+	Inconclusive bool
+	// AttachedAt is when the volume was attached to the instance.
+	AttachedAt time.Time
 	// Reason tells what is wrong, what is done about it, and who can unblock it.
 	Reason condition.Condition
 }

@@ -9,8 +9,8 @@ import (
 
 func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
 	now := time.Date(2026, 12, 25, 3, 0, 0, 0, time.UTC)
-	rolling := Group{Now: now, Desired: 1, Pinned: "2", Marks: Marks{From: Mark{At: now, Version: "1"}}}
-	halted := Group{Now: now, Desired: 1, Pinned: "1", Marks: Marks{Halt: Mark{At: now, Version: "2", Good: "1"}}}
+	rolling := Group{Now: now, Desired: 1, Pinned: "2", Marks: Marks{RolledFrom: Mark{At: now, Version: "1"}}}
+	halted := Group{Now: now, Desired: 1, Pinned: "1", Marks: Marks{Halt: Mark{At: now, Version: "2", LastGoodVersion: "1"}}}
 	for name, c := range map[string]struct {
 		group                   Group
 		etcd, balancer, kubelet CheckResult
@@ -23,10 +23,10 @@ func TestTwoWitnessesDecideAgainstANewTemplate(t *testing.T) {
 	} {
 		n := Node{
 			Group: c.group, Instances: []Instance{{ID: "i-1", Version: "2", Launched: now.Add(-time.Hour)}},
-			Missing:   []condition.Condition{{Code: condition.TargetNotHealthy}},
-			Witnesses: []Witness{{Says: c.etcd}, {Says: c.balancer}, {Says: c.kubelet}},
+			Problems:     []condition.Condition{{Code: condition.TargetNotHealthy}},
+			HealthChecks: []HealthCheck{{Result: c.etcd}, {Result: c.balancer}, {Result: c.kubelet}},
 		}
-		if got := n.Judge(); got.Verb != c.want {
+		if got := n.NextAction(); got.Verb != c.want {
 			t.Errorf("%s: got %s: %s", name, got.Verb, got.Reason)
 		}
 	}

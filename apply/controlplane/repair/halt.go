@@ -25,13 +25,13 @@ func formatImageID(id string) string {
 
 // HaltMark returns the mark that records a halt. It is written before anything is rolled back.
 func (g Group) HaltMark(a Advice, image string) Mark {
-	return g.withoutRollback(Mark{At: g.Now, Instance: a.Instance, Version: g.Pinned, Good: g.Marks.From.Version, Image: image})
+	return g.withoutRollback(Mark{At: g.Now, Instance: a.Instance, Version: g.Pinned, LastGoodVersion: g.Marks.RolledFrom.Version, Image: image})
 }
 
 // TerminationMark returns the mark to write before an instance is terminated. It keeps the replacement from being terminated in turn.
 func (g Group) TerminationMark(instance string) Mark {
-	count := g.Marks.Ended.Count
-	if g.Marks.Ended.Instance != instance {
+	count := g.Marks.Terminated.Count
+	if g.Marks.Terminated.Instance != instance {
 		count++
 	}
 	return Mark{Digest: g.Digest, At: g.Now, Instance: instance, Count: count}
@@ -40,17 +40,17 @@ func (g Group) TerminationMark(instance string) Mark {
 // rollBackIfHalted rolls a halted group back to the last launch template version that worked. It first pins the group, and then
 // terminates the failed instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
 func (n Node) rollBackIfHalted() Advice {
-	if !n.Marks.Halt.Set() || n.Marks.Halt.Good == "" {
+	if !n.Marks.Halt.IsSet() || n.Marks.Halt.LastGoodVersion == "" {
 		return Advice{}
 	}
-	if n.Pinned != n.Marks.Halt.Good {
+	if n.Pinned != n.Marks.Halt.LastGoodVersion {
 		return n.Group.rollBackGroup(n.Zone)
 	}
 	instance := n.onlyInstance()
 	if len(n.Instances) != 1 || instance.Version == n.Pinned {
 		return Advice{}
 	}
-	isFailing := len(n.Missing) > 0 && Failing(n.Witnesses)
+	isFailing := len(n.Problems) > 0 && HasTwoFailedChecks(n.HealthChecks)
 	if !n.FailedValidation() && !isFailing {
 		return Advice{}
 	}
@@ -61,33 +61,33 @@ func (n Node) rollBackIfHalted() Advice {
 
 // FailedValidation reports whether the group halted because of unhealthy nodes, pods or checks, so that its new instances must
 // be replaced.
-func (g Group) FailedValidation() bool { return g.Marks.Halt.Set() && g.Health.RollsBack }
+func (g Group) FailedValidation() bool { return g.Marks.Halt.IsSet() && g.Health.RollsBack }
 
 // rollBackGroup returns the advice to pin the group to the last launch template version that worked.
 func (g Group) rollBackGroup(where string) Advice {
-	reason := condition.Of(condition.GroupStepsBack, "story", g.describeHalt(where), "group", g.Ref, "version", g.Marks.Halt.Good)
+	reason := condition.Of(condition.GroupStepsBack, "story", g.describeHalt(where), "group", g.Ref, "version", g.Marks.Halt.LastGoodVersion)
 	return Advice{Verb: RollBackGroup, Reason: reason.WithSince(g.Marks.Halt.At)}
 }
 
 // reportHalt describes the state of a halted group for which there is no action to take now.
 func (n Node) reportHalt() Advice {
-	if !n.Marks.Halt.Set() {
+	if !n.Marks.Halt.IsSet() {
 		return Advice{}
 	}
 	instance := n.onlyInstance()
-	good := n.Marks.Halt.Good
-	isStarting := instance.ID == "" || n.Now.Sub(instance.Launched) < n.Limit
+	good := n.Marks.Halt.LastGoodVersion
+	isStarting := instance.ID == "" || n.Now.Sub(instance.Launched) < n.ReadyWithin
 	switch {
 	case good == "":
 		return n.Group.waitWhileHalted(n.Zone, n.withOtherVersions("it stays on that version, because there is none to roll back to"))
-	case len(n.Missing) > 0 && (instance.Version == good || isStarting):
-		a := n.Group.waitWhileHalted(n.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, n.Missing[0]))
+	case len(n.Problems) > 0 && (instance.Version == good || isStarting):
+		a := n.Group.waitWhileHalted(n.Zone, fmt.Sprintf("it rolls back to version %s: %s", good, n.Problems[0]))
 		if isStarting {
 			a.Reason.Who = condition.AWS
 		}
 		return a
-	case len(n.Missing) > 0:
-		return n.Group.waitWhileHalted(n.Zone, fmt.Sprintf("it stays on that version until a second health check fails: %s", n.Missing[0]))
+	case len(n.Problems) > 0:
+		return n.Group.waitWhileHalted(n.Zone, fmt.Sprintf("it stays on that version until a second health check fails: %s", n.Problems[0]))
 	}
 	state := "it recovered later, and stays on that version"
 	if instance.Version == good {
@@ -98,7 +98,7 @@ func (n Node) reportHalt() Advice {
 
 // withOtherVersions appends to state which versions the other control-plane nodes run.
 func (n Node) withOtherVersions(state string) string {
-	return strings.Join(append([]string{state}, n.Others...), ", ")
+	return strings.Join(append([]string{state}, n.OtherVersions...), ", ")
 }
 
 // waitWhileHalted returns the advice to wait for a halted rollout, which only an author can resume.

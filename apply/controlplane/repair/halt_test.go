@@ -9,19 +9,19 @@ import (
 
 // nodeRules is the second judge for control-plane groups; see workerRules.
 func nodeRules(n Node, a Advice, age time.Duration) []rule {
-	halted, trial := n.Marks.Halt.Set(), n.Marks.From.Set() && n.Pinned == "7"
-	recovered, current := len(n.Missing) == 0, n.Instances[0].Version == n.Pinned
-	confirmed := len(n.Witnesses) == 2 && n.Witnesses[1].Says == Unhealthy
+	halted, trial := n.Marks.Halt.IsSet(), n.Marks.RolledFrom.IsSet() && n.Pinned == "7"
+	recovered, current := len(n.Problems) == 0, n.Instances[0].Version == n.Pinned
+	confirmed := len(n.HealthChecks) == 2 && n.HealthChecks[1].Result == Unhealthy
 	repairs := a.Verb == Terminate && !halted
 	return []rule{
 		{"a node that has recovered stays", recovered && (a.Verb == Terminate || a.Verb == Halt)},
 		{"a repair takes two witnesses, and none that disagrees", repairs && !confirmed},
 		{"an instance gets time to boot", (repairs || a.Verb == Halt) && age < 15*time.Minute},
-		{"an outage is recorded before it is repaired", repairs && !n.Marks.Unhealthy.Set()},
-		{"a successor is not terminated too", repairs && n.Marks.Ended.Set()},
-		{"an instance that a roll replaces is left to the roll", repairs && n.Rolls},
+		{"an outage is recorded before it is repaired", repairs && !n.Marks.Unhealthy.IsSet()},
+		{"a successor is not terminated too", repairs && n.Marks.Terminated.IsSet()},
+		{"an instance that a roll replaces is left to the roll", repairs && n.RolloutPending},
 		{"an outage of the zone is not blamed on instance or template", (repairs || a.Verb == Halt) && n.ZoneDown},
-		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].Holder != "i-new"},
+		{"no instance is replaced while its volume is elsewhere", repairs && n.Volumes[0].AttachedTo != "i-new"},
 		{"an unproven template is not tried twice", repairs && trial && current},
 		{"only an instance of an unproven template halts a roll, once", a.Verb == Halt && (!trial || !current || halted)},
 		{"the pin goes back after a halt, and only then", (a.Verb == RollBackGroup) != (halted && n.Pinned == "7")},
@@ -41,7 +41,7 @@ func TestNoAdviceAboutAControlPlaneNodeViolatesARule(t *testing.T) {
 	) {
 		for _, age := range []time.Duration{14 * time.Minute, 2 * time.Hour} {
 			n := master(age, changes...)
-			a := n.Judge()
+			a := n.NextAction()
 			advised[a.Verb] = true
 			wantRulesKept(t, n, a, nodeRules(n, a, age))
 		}
@@ -62,7 +62,7 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 	} {
 		g := Group{Now: now, Marks: ParseMarks(tags)}
 		tags[topology.TagTerminated] = g.TerminationMark(step.instance).String()
-		if got := ParseMarks(tags).Ended; got.Count != step.count || got.Instance != step.instance {
+		if got := ParseMarks(tags).Terminated; got.Count != step.count || got.Instance != step.instance {
 			t.Errorf("after %+v the tag is %q", step, got)
 		}
 	}
@@ -72,8 +72,8 @@ func TestTerminationsAreCountedByInstance(t *testing.T) {
 func TestANewTemplateIsNotBlamedForTheFailedLaunchesOfTheOldOne(t *testing.T) {
 	for pinned, want := range map[time.Duration]Verb{time.Minute: Wait, 14 * time.Minute: Wait, 16 * time.Minute: Halt} {
 		n := master(0, rolledFrom6, launchFails(time.Hour, noRoom))
-		n.Marks.From.At = now.Add(-pinned)
-		a := n.Judge()
+		n.Marks.RolledFrom.At = now.Add(-pinned)
+		a := n.NextAction()
 		if a.Verb != want || want == Wait && !a.Reason.Until.Equal(now.Add(15*time.Minute-pinned)) {
 			t.Errorf("%s after the pin moved: %q until %s, want %q", pinned, a.Verb, a.Reason.Until, want)
 		}
@@ -86,7 +86,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 		"it has two instances for a moment":             master(time.Hour, unhealthy(time.Hour, "i-new"), another),
 		"the way back is recorded, and the pin is next": master(time.Hour, back, rolledFrom6, pinned6, instanceOf6, stepsToo),
 	} {
-		if a := n.Judge(); !a.IsEmpty() {
+		if a := n.NextAction(); !a.IsEmpty() {
 			t.Errorf("%s: %q: %s", name, a.Verb, a.Reason)
 		}
 	}
@@ -95,7 +95,7 @@ func TestAGroupBetweenTwoInstancesKeepsItsTagsAndNeedsNoAction(t *testing.T) {
 // A second tag would overwrite the time and the instance of the first.
 func TestAHaltedGroupThatCannotLaunchIsNotHaltedAgain(t *testing.T) {
 	for _, change := range []func(*Node){pinned6, neverGood} {
-		a := master(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noRoom)).Judge()
+		a := master(0, rolledFrom6, haltedAt7, change, launchFails(time.Hour, noRoom)).NextAction()
 		if a.Verb != Wait || !a.Reason.Until.IsZero() {
 			t.Errorf("%q until %s: %s", a.Verb, a.Reason.Until, a.Reason)
 		}

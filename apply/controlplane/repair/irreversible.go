@@ -5,9 +5,9 @@ import "github.com/quorate/quorate/condition"
 // withoutRollback removes the rollback version from a halt mark if the rollout is irreversible. The version is kept if the
 // group's scaling activities prove that no instance was launched since the rollout began.
 func (g Group) withoutRollback(halt Mark) Mark {
-	neverLaunched := halt.Instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.From.At)
-	if g.Marks.From.Irreversible && !neverLaunched {
-		halt.Good = ""
+	neverLaunched := halt.Instance == "" && g.Launch.Failure != "" && g.Launch.Succeeded.Before(g.Marks.RolledFrom.At)
+	if g.Marks.RolledFrom.Irreversible && !neverLaunched {
+		halt.LastGoodVersion = ""
 		halt.Irreversible = true
 	}
 	return halt

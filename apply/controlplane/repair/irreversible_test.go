@@ -18,8 +18,8 @@ func TestAnIrreversibleRolloutIsRolledBackOnlyIfNothingWasLaunched(t *testing.T)
 		"every launch failed":                     {launch: Launch{Failure: noRoom, Succeeded: began.Add(-time.Minute)}, good: "6"},
 	} {
 		from := parseMark(Mark{At: began, Version: "6", Irreversible: true}.String())
-		g := Group{Now: now, Pinned: "7", Marks: Marks{From: from}, Launch: c.launch}
-		if halt := g.HaltMark(Advice{Instance: c.instance}, ""); halt.Good != c.good || halt.Irreversible != (c.good == "") {
+		g := Group{Now: now, Pinned: "7", Marks: Marks{RolledFrom: from}, Launch: c.launch}
+		if halt := g.HaltMark(Advice{Instance: c.instance}, ""); halt.LastGoodVersion != c.good || halt.Irreversible != (c.good == "") {
 			t.Errorf("%s: the halt is %q", name, halt)
 		}
 	}

@@ -12,56 +12,56 @@ import (
 type Marks struct {
 	// Halt is zero unless the roll of this group halted the cluster.
 	Halt Mark
-	// From records the launch template version that the group used before the rollout in progress. It is removed when the
+	// RolledFrom records the launch template version that the group used before the rollout in progress. It is removed when the
 	// rollout has succeeded.
-	From Mark
-	// Ended records the last instance that a repair terminated, and how many were terminated in a row.
-	Ended Mark
+	RolledFrom Mark
+	// Terminated records the last instance that a repair terminated, and how many were terminated in a row.
+	Terminated Mark
 	// Unhealthy records an instance that had been ready, and when it was first seen unhealthy.
 	Unhealthy Mark
-	// Old lists the keys of the mark tags that the group has.
-	Old []string
+	// TagKeys lists the keys of the mark tags that the group has.
+	TagKeys []string
 }
 
 // A Mark is the value of one tag on a group. Each kind of mark uses only some of the fields.
 type Mark struct {
-	// Digest is the hash of the manifests in [Marks.Ended], and the hash of the failed launch template in [Marks.Halt].
+	// Digest is the hash of the manifests in [Marks.Terminated], and the hash of the failed launch template in [Marks.Halt].
 	Digest string
 	// Addons has a hash of each addon that the halted rollout has changed, separated by commas.
 	Addons string
 	At     time.Time
 	// Instance is an EC2 instance id.
 	Instance string
-	// Version is a launch template version; Good is the one that worked before it.
-	Version, Good string
+	// Version is a launch template version; LastGoodVersion is the one that worked before it.
+	Version, LastGoodVersion string
 	// Image is the AMI id of Version.
 	Image string
 	// Count is how many instances were terminated in a row.
 	Count int
 	// Limit is the ready-within setting at the time when the rollout began.
 	Limit time.Duration
-	// Doubt is set while it is unknown whether the instance is broken.
-	Doubt bool
+	// Inconclusive is set while it is unknown whether the instance is broken.
+	Inconclusive bool
 	// Irreversible is set on the mark of a rollout that cannot be rolled back once it has launched an instance, and on that
 	// of a halt that is not rolled back for that reason.
 	Irreversible bool
 }
 
-// Set reports whether there is such a mark.
-func (m Mark) Set() bool { return !m.At.IsZero() }
+// IsSet reports whether there is such a mark.
+func (m Mark) IsSet() bool { return !m.At.IsZero() }
 
 // String returns the tag value: key=value pairs separated by spaces. AWS allows at most 256 characters.
 func (m Mark) String() string {
 	words := []string{"at=" + m.At.UTC().Format(time.RFC3339)}
 	for _, w := range []struct{ key, value string }{
-		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.Good}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
+		{"for", m.Digest}, {"addons", m.Addons}, {"instance", m.Instance}, {"version", m.Version}, {"good", m.LastGoodVersion}, {"image", m.Image}, {"count", strconv.Itoa(m.Count)},
 		{"limit", m.Limit.String()},
 	} {
 		if w.value != "" && w.value != "0" && w.value != "0s" {
 			words = append(words, w.key+"="+w.value)
 		}
 	}
-	if m.Doubt {
+	if m.Inconclusive {
 		words = append(words, "doubt=true")
 	}
 	if m.Irreversible {
@@ -73,7 +73,7 @@ func (m Mark) String() string {
 // parseMark parses what [Mark.String] wrote. It ignores unknown keys. Without a valid time the mark is not set.
 func parseMark(value string) Mark {
 	var m Mark
-	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.Good, "image": &m.Image}
+	fields := map[string]*string{"for": &m.Digest, "addons": &m.Addons, "instance": &m.Instance, "version": &m.Version, "good": &m.LastGoodVersion, "image": &m.Image}
 	for word := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(word, "=")
 		switch field := fields[key]; {
@@ -86,7 +86,7 @@ func parseMark(value string) Mark {
 		case key == "limit":
 			m.Limit, _ = time.ParseDuration(text)
 		case key == "doubt":
-			m.Doubt = text == "true"
+			m.Inconclusive = text == "true"
 		case key == "irreversible":
 			m.Irreversible = text == "true"
 		}
@@ -97,14 +97,14 @@ func parseMark(value string) Mark {
 // ParseMarks parses the marks in a group's tags.
 func ParseMarks(tags topology.Tags) Marks {
 	m := Marks{
-		Halt:      parseMark(tags[topology.TagHalted]),
-		From:      parseMark(tags[topology.TagRolledFrom]),
-		Ended:     parseMark(tags[topology.TagTerminated]),
-		Unhealthy: parseMark(tags[topology.TagUnhealthy]),
+		Halt:       parseMark(tags[topology.TagHalted]),
+		RolledFrom: parseMark(tags[topology.TagRolledFrom]),
+		Terminated: parseMark(tags[topology.TagTerminated]),
+		Unhealthy:  parseMark(tags[topology.TagUnhealthy]),
 	}
 	for _, key := range topology.MarkTags {
 		if _, marked := tags[key]; marked {
-			m.Old = append(m.Old, key)
+			m.TagKeys = append(m.TagKeys, key)
 		}
 	}
 	return m

@@ -14,9 +14,9 @@ import (
 func TestTagsKeepTheirStoredFormat(t *testing.T) {
 	for text, mark := range map[string]Mark{
 		"at=2026-11-21T04:00:00Z version=10":                                       {At: now.In(time.FixedZone("", 3600)), Version: "10"},
-		"at=2026-11-21T04:00:00Z instance=i-1 doubt=true":                          {At: now, Instance: "i-1", Doubt: true},
+		"at=2026-11-21T04:00:00Z instance=i-1 doubt=true":                          {At: now, Instance: "i-1", Inconclusive: true},
 		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 count=3":                      {At: now, Digest: "d1", Instance: "i-1", Count: 3},
-		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 version=7 good=6 image=ami-7": {At: now, Digest: "d1", Instance: "i-1", Version: "7", Good: "6", Image: "ami-7"},
+		"at=2026-11-21T04:00:00Z for=d1 instance=i-1 version=7 good=6 image=ami-7": {At: now, Digest: "d1", Instance: "i-1", Version: "7", LastGoodVersion: "6", Image: "ami-7"},
 	} {
 		if got := mark.String(); got != text {
 			t.Errorf("written as %q, want %q", got, text)
@@ -34,7 +34,7 @@ func TestEachMarkHasItsOwnTag(t *testing.T) {
 	for i, instance := range []string{"i-1", "i-2", "i-3", "i-4"} {
 		tags[keys[i]] = mark(instance).String()
 	}
-	want := Marks{Ended: mark("i-1"), Halt: mark("i-2"), From: mark("i-3"), Unhealthy: mark("i-4"), Old: keys}
+	want := Marks{Terminated: mark("i-1"), Halt: mark("i-2"), RolledFrom: mark("i-3"), Unhealthy: mark("i-4"), TagKeys: keys}
 	if d := cmp.Diff(want, ParseMarks(tags)); d != "" {
 		t.Errorf("(-want +got):\n%s", d)
 	}
@@ -44,7 +44,7 @@ func TestADamagedTagMovesNoPinAndIsRemoved(t *testing.T) {
 	for _, value := range []string{"", "true", "= ==", "for=new good=6", "at=yesterday for=new good=6"} {
 		n := master(time.Hour, back)
 		n.Marks = ParseMarks(topology.Tags{topology.TagHalted: value})
-		if a := n.Judge(); a.Verb != ClearMarks {
+		if a := n.NextAction(); a.Verb != ClearMarks {
 			t.Errorf("%q leads to %q: %s", value, a.Verb, a.Reason)
 		}
 	}
@@ -56,11 +56,11 @@ func TestEveryMarkIsReadAsItWasWrittenAndFitsATag(t *testing.T) {
 		func(m *Mark) { m.Addons = strings.Repeat("ffff,", 15) + "ffff" },
 		func(m *Mark) { m.Instance = "i-0123456789abcdef0" },
 		func(m *Mark) { m.Version = "10000" },
-		func(m *Mark) { m.Good = "9999" },
+		func(m *Mark) { m.LastGoodVersion = "9999" },
 		func(m *Mark) { m.Image = "ami-0123456789abcdef0" },
 		func(m *Mark) { m.Count = 10 },
 		func(m *Mark) { m.Limit = 100*time.Hour + 30*time.Second },
-		func(m *Mark) { m.Doubt = true },
+		func(m *Mark) { m.Inconclusive = true },
 	) {
 		mark := Mark{At: now}
 		for _, set := range fields {
@@ -93,7 +93,7 @@ func TestNoTagEndsAnInstanceThatFewerThanTwoWitnessesAreAgainst(t *testing.T) {
 			for _, version := range []string{"6", "7"} {
 				n := master(time.Hour, seen)
 				n.Marks, n.Instances[0].Version = ParseMarks(tags), version
-				if a := n.Judge(); a.Verb == Terminate || a.Verb == Halt {
+				if a := n.NextAction(); a.Verb == Terminate || a.Verb == Halt {
 					t.Fatalf("%q lead to %q: %s", tags, a.Verb, a.Reason)
 				}
 			}

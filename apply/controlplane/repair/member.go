@@ -24,12 +24,12 @@ func (n Node) reportCorruptMember() Advice {
 }
 
 // skipIfJoining takes no action on a node whose instance only waits for etcd-manager to add its members.
-func (n Node) skipIfJoining() Advice { return noActionIf(n.Joins) }
+func (n Node) skipIfJoining() Advice { return noActionIf(n.WaitsToJoin) }
 
 // reportDamagedMember reports a member that stays unhealthy while another one on the same instance is not. That points to
 // damaged data rather than a broken instance.
 func (n Node) reportDamagedMember() Advice {
-	if !n.Starts || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
+	if !n.HasVolumes || len(n.Unhealthy) == 0 || len(n.Unhealthy) == n.Members {
 		return Advice{}
 	}
 	return n.damagedMemberAdvice(n.Unhealthy[0], "it does not recover, though another member on its instance is healthy")

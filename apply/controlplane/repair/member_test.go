@@ -14,7 +14,7 @@ func TestWhatIsDoneAboutAMemberThatDoesNotStart(t *testing.T) {
 	events, main := Member{Etcd: "events", Name: "b"}, Member{Etcd: "main", Name: "b"}
 	corrupt := Member{Etcd: "main", Name: "b", Corrupt: true}
 	unhealthy := func(at time.Time) Marks { return Marks{Unhealthy: Mark{At: at, Instance: "i-2"}} }
-	second := Marks{Ended: Mark{At: long, Instance: "i-1"}}
+	second := Marks{Terminated: Mark{At: long, Instance: "i-1"}}
 
 	for _, tc := range []struct {
 		name     string
@@ -37,11 +37,11 @@ func TestWhatIsDoneAboutAMemberThatDoesNotStart(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			m := Node{
-				Group: Group{Now: now, Desired: 1, Pinned: "1", Marks: tc.marks}, Zone: "us-test-1b", Missing: []condition.Condition{condition.Of(condition.RequestFailed, "why", "member b is not well")},
-				Instances: []Instance{{ID: "i-2", Version: "1", Launched: tc.launched}}, Starts: !tc.away, Members: 2, Unhealthy: tc.unwell, Joins: tc.joins,
-				Witnesses: []Witness{{Name: "etcd", Says: Unhealthy}, {Name: "node", Says: Unhealthy}},
+				Group: Group{Now: now, Desired: 1, Pinned: "1", Marks: tc.marks}, Zone: "us-test-1b", Problems: []condition.Condition{condition.Of(condition.RequestFailed, "why", "member b is not well")},
+				Instances: []Instance{{ID: "i-2", Version: "1", Launched: tc.launched}}, HasVolumes: !tc.away, Members: 2, Unhealthy: tc.unwell, WaitsToJoin: tc.joins,
+				HealthChecks: []HealthCheck{{Name: "etcd", Result: Unhealthy}, {Name: "node", Result: Unhealthy}},
 			}
-			if got := m.Judge(); got.Verb != tc.want || got.Reason.Who != tc.who {
+			if got := m.NextAction(); got.Verb != tc.want || got.Reason.Who != tc.who {
 				t.Errorf("%q by %q: %s; want %q by %q", got.Verb, got.Reason.Who, got.Reason, tc.want, tc.who)
 			}
 		})

@@ -15,9 +15,9 @@ import (
 type Group struct {
 	Ref topology.Ref
 	Now time.Time
-	// Limit is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
-	Limit time.Duration
-	Made  InstanceSpec
+	// ReadyWithin is how long an instance may take to become ready; zero means [topology.DefaultReadyWithin].
+	ReadyWithin time.Duration
+	Spec        InstanceSpec
 	// Digest is the hash of the manifests.
 	Digest string
 	Marks  Marks
@@ -33,15 +33,15 @@ type Group struct {
 	Pinned string
 	// Launch is checked only when instances are missing.
 	Launch Launch
-	// Rolls is set if a rollout that is not blocked is about to replace the group's instances anyway.
-	Rolls  bool
-	Health Health
+	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
+	RolloutPending bool
+	Health         Health
 }
 
 // Health is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
 type Health struct {
-	// Unproven is set until the roll has been validated.
-	Unproven bool
+	// Unvalidated is set until the roll has been validated.
+	Unvalidated bool
 	// Overdue describes a problem that began at Since and has outlasted its limit. Instance is the new instance that has it;
 	// empty for a problem of a workload or a check.
 	Overdue, Instance string
@@ -60,18 +60,18 @@ type Node struct {
 	ZoneDown bool
 	// Instances are the group's instances, except those that it is terminating or detaching.
 	Instances []Instance
-	// Missing lists the problems that keep the node from being ready; empty if it is ready.
-	Missing []condition.Condition
-	// Witnesses are the results of the health checks of the instance.
-	Witnesses []Witness
-	Volumes   []Volume
-	// Starts is set if the instance runs with its volumes attached. Joins is set if it only waits for etcd-manager to add its
-	// members. Members is the number of etcd members on the node, and Unhealthy lists the unhealthy ones.
-	Starts, Joins bool
-	Members       int
-	Unhealthy     []Member
-	// Others tells which versions the control-plane nodes of the other groups run: "us-east-1b runs version 6".
-	Others []string
+	// Problems lists the problems that keep the node from being ready; empty if it is ready.
+	Problems []condition.Condition
+	// HealthChecks are the results of the health checks of the instance.
+	HealthChecks []HealthCheck
+	Volumes      []Volume
+	// HasVolumes is set if the instance runs with its volumes attached. WaitsToJoin is set if it only waits for etcd-manager to
+	// add its members. Members is the number of etcd members on the node, and Unhealthy lists the unhealthy ones.
+	HasVolumes, WaitsToJoin bool
+	Members                 int
+	Unhealthy               []Member
+	// OtherVersions tells which versions the control-plane nodes of the other groups run: "us-east-1b runs version 6".
+	OtherVersions []string
 }
 
 // An Instance is an EC2 instance of a group.
@@ -115,9 +115,9 @@ func noActionIf(skip bool) Advice {
 	return Advice{}
 }
 
-// Judge returns the next repair action for a control-plane group.
-func (n Node) Judge() Advice {
-	n.Limit = n.readyLimit()
+// NextAction returns the next repair action for a control-plane group.
+func (n Node) NextAction() Advice {
+	n.ReadyWithin = n.readyLimit()
 	return applyRules(n, n.Group, nodeRepairRules)
 }
 
@@ -154,17 +154,17 @@ func (n Node) onlyInstance() Instance {
 // handleReadyNode handles a node without problems. It reports an existing halt, or halts if validation has failed. Otherwise it
 // removes the marks, unless a rollout still has to replace or validate the instance.
 func (n Node) handleReadyNode() Advice {
-	if len(n.Missing) > 0 {
+	if len(n.Problems) > 0 {
 		return Advice{}
 	}
-	if n.Marks.Halt.Set() {
+	if n.Marks.Halt.IsSet() {
 		return n.reportHalt()
 	}
 	if halt := n.haltIfUnhealthy(); !halt.IsEmpty() {
 		return halt
 	}
-	rolloutUnfinished := n.Marks.From.Set() && (n.onlyInstance().Version != n.Pinned || n.Health.Unproven)
-	if len(n.Marks.Old) > 0 && !rolloutUnfinished && !n.Rolls {
+	rolloutUnfinished := n.Marks.RolledFrom.IsSet() && (n.onlyInstance().Version != n.Pinned || n.Health.Unvalidated)
+	if len(n.Marks.TagKeys) > 0 && !rolloutUnfinished && !n.RolloutPending {
 		return Advice{Verb: ClearMarks}
 	}
 	return Advice{Verb: noAction}
@@ -189,7 +189,7 @@ func (n Node) handleMissingInstance() Advice {
 		a.Reason = condition.Of(condition.GroupSuspended, "group", n.Ref, "name", n.Ref.Name)
 	case n.Launch.Failure != "":
 		return n.handleLaunchFailure(n.Zone)
-	case n.Rolls || n.Marks.From.Set():
+	case n.RolloutPending || n.Marks.RolledFrom.IsSet():
 		return Advice{Verb: noAction} // the rollout terminated the instance
 	default:
 		a.Reason = condition.Of(condition.GroupLaunches, "group", n.Ref, "zone", n.Zone)
@@ -200,10 +200,10 @@ func (n Node) handleMissingInstance() Advice {
 // handleLaunchFailure reports why the group cannot launch an instance. It halts the rollout if a new launch template has failed
 // to launch for longer than the limit.
 func (g Group) handleLaunchFailure(where string) Advice {
-	explanation, who := ExplainLaunchFailure(g.Launch.Failure, g.Made)
+	explanation, who := ExplainLaunchFailure(g.Launch.Failure, g.Spec)
 	// Launches that failed before the roll began say nothing of the new template.
-	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.From.At}, time.Time.Compare).Add(g.readyLimit())
-	canHalt := g.isTemplateUnproven() && !g.Marks.Halt.Set()
+	deadline := slices.MaxFunc([]time.Time{g.Launch.Since, g.Marks.RolledFrom.At}, time.Time.Compare).Add(g.readyLimit())
+	canHalt := g.isTemplateUnproven() && !g.Marks.Halt.IsSet()
 	if canHalt && g.Now.After(deadline) {
 		return g.haltRollout(Instance{Version: g.Pinned}, where, g.Launch.Since, explanation)
 	}
@@ -215,19 +215,19 @@ func (g Group) handleLaunchFailure(where string) Advice {
 	return Advice{Verb: Wait, Reason: reason}
 }
 
-func (g Group) readyLimit() time.Duration { return cmp.Or(g.Limit, topology.DefaultReadyWithin) }
+func (g Group) readyLimit() time.Duration { return cmp.Or(g.ReadyWithin, topology.DefaultReadyWithin) }
 
 // isTemplateUnproven reports whether the group is pinned to a new launch template version whose rollout has not succeeded yet.
 func (g Group) isTemplateUnproven() bool {
-	return g.Marks.From.Set() && g.Marks.From.Version != g.Pinned
+	return g.Marks.RolledFrom.IsSet() && g.Marks.RolledFrom.Version != g.Pinned
 }
 
 // skipIfRolling takes no action on an instance that a rollout is about to replace anyway.
-func (n Node) skipIfRolling() Advice { return noActionIf(n.Rolls) }
+func (n Node) skipIfRolling() Advice { return noActionIf(n.RolloutPending) }
 
 // skipIfBooting takes no action while a new instance is within its time to become ready.
 func (n Node) skipIfBooting() Advice {
-	return noActionIf(n.Now.Sub(n.onlyInstance().Launched) < n.Limit)
+	return noActionIf(n.Now.Sub(n.onlyInstance().Launched) < n.ReadyWithin)
 }
 
 // waitForGracePeriod gives an instance that had been ready as long to recover as a new one has to boot. The period starts when
@@ -236,14 +236,14 @@ func (n Node) skipIfBooting() Advice {
 func (n Node) waitForGracePeriod() Advice {
 	instance := n.onlyInstance()
 	mark := n.Marks.Unhealthy
-	doubt := !IsConfirmedBroken(n.Witnesses)
+	doubt := !IsConfirmedBroken(n.HealthChecks)
 	switch {
 	case n.wasNeverReady(instance):
 		return Advice{}
-	case mark.Instance != instance.ID || mark.Doubt != doubt:
-		return Advice{Verb: RecordUnhealthy, Instance: instance.ID, Doubt: doubt, Reason: n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.Limit))}
-	case n.Now.Sub(mark.At) < n.Limit:
-		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.Limit))}
+	case mark.Instance != instance.ID || mark.Inconclusive != doubt:
+		return Advice{Verb: RecordUnhealthy, Instance: instance.ID, Inconclusive: doubt, Reason: n.unhealthyReason(instance).WithPeriod(n.Now, n.Now.Add(n.ReadyWithin))}
+	case n.Now.Sub(mark.At) < n.ReadyWithin:
+		return Advice{Verb: Wait, Instance: instance.ID, Reason: n.unhealthyReason(instance).WithPeriod(mark.At, mark.At.Add(n.ReadyWithin))}
 	}
 	return Advice{}
 }
@@ -261,33 +261,33 @@ func (n Node) runsUnprovenTemplate(instance Instance) bool {
 
 // replacesTerminated reports whether a repair has terminated an earlier instance of the group.
 func (n Node) replacesTerminated(instance Instance) bool {
-	return n.Marks.Ended.Set() && n.Marks.Ended.Instance != instance.ID
+	return n.Marks.Terminated.IsSet() && n.Marks.Terminated.Instance != instance.ID
 }
 
 // unhealthyReason describes the instance's first problem. It says "may be unhealthy" unless the checks confirm that it is
 // broken.
 func (n Node) unhealthyReason(instance Instance) condition.Condition {
 	is := "is unhealthy"
-	if !IsConfirmedBroken(n.Witnesses) {
+	if !IsConfirmedBroken(n.HealthChecks) {
 		is = "may be unhealthy"
 	}
-	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Missing[0])
+	return condition.Of(condition.NodeUnhealthy, "instance", instance.ID, "zone", n.Zone, "is", is, "why", n.Problems[0])
 }
 
 // haltIfTemplateFails halts the rollout if the instance of a new launch template fails two health checks, or fails validation.
 func (n Node) haltIfTemplateFails() Advice {
 	instance := n.onlyInstance()
-	if !n.runsUnprovenTemplate(instance) || !Failing(n.Witnesses) {
+	if !n.runsUnprovenTemplate(instance) || !HasTwoFailedChecks(n.HealthChecks) {
 		return n.haltIfUnhealthy()
 	}
-	return n.haltRollout(instance, n.Zone, instance.Launched, n.Missing[0].String())
+	return n.haltRollout(instance, n.Zone, instance.Launched, n.Problems[0].String())
 }
 
 // haltIfUnhealthy halts the rollout if validation in Kubernetes has failed, without further evidence. etcd can be healthy on a
 // node whose controller manager crashes.
 func (n Node) haltIfUnhealthy() Advice {
 	instance := n.onlyInstance()
-	if !n.runsUnprovenTemplate(instance) || n.Health.Overdue == "" || n.Rolls {
+	if !n.runsUnprovenTemplate(instance) || n.Health.Overdue == "" || n.RolloutPending {
 		return Advice{}
 	}
 	return n.haltRollout(instance, n.Zone, n.Health.Since, n.Health.Overdue)
@@ -299,7 +299,7 @@ func (n Node) terminateUnhealthy() Advice {
 	if n.replacesTerminated(instance) {
 		return Advice{}
 	}
-	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.Limit))
+	failure := fmt.Sprintf("%s, for more than %s", n.unhealthyReason(instance), printable.Duration(n.ReadyWithin))
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", n.Ref)
 	return Advice{Verb: Terminate, Instance: instance.ID, Reason: reason.WithSince(n.unhealthySince(instance))}
 }
@@ -315,7 +315,7 @@ func (n Node) unhealthySince(instance Instance) time.Time {
 // reportRepeatedFailure waits for an operator, because the replacement of a terminated instance is broken too.
 func (n Node) reportRepeatedFailure() Advice {
 	instance := n.onlyInstance()
-	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Ended.Instance, instance.ID, n.Missing[0])
+	failures := fmt.Sprintf("two instances in a row did not recover in %s, %s and now %s: %s", n.Zone, n.Marks.Terminated.Instance, instance.ID, n.Problems[0])
 	reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: reason.WithSince(instance.Launched)}
 }

@@ -20,13 +20,13 @@ var (
 // master is one in zone b whose instance is not back since so long.
 func master(age time.Duration, change ...func(*Node)) Node {
 	m := Node{
-		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Made: InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
-		Zone:      "b",
-		Instances: []Instance{{ID: "i-new", Version: "7", Image: "ami-7", Launched: now.Add(-age)}},
-		Missing:   []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
-		Others:    []string{"c runs version 4"},
-		Witnesses: []Witness{{"etcd", Unhealthy, "its member is unhealthy"}, {"load balancer", Unhealthy, "it is unhealthy at the API"}},
-		Volumes:   []Volume{{Ref: disk, ID: "vol-1", Holder: "i-new", HolderState: "running", Attachment: "attached", Attached: now.Add(-age)}},
+		Group:         Group{Ref: group, Now: now, Digest: "new", Desired: 1, Pinned: "7", Spec: InstanceSpec{InstanceType: "m5.large", Image: "ubuntu", InstanceGroup: "master-b"}},
+		Zone:          "b",
+		Instances:     []Instance{{ID: "i-new", Version: "7", Image: "ami-7", Launched: now.Add(-age)}},
+		Problems:      []condition.Condition{condition.Of(condition.EtcdMemberUnhealthy, "member", "b", "etcd", "main", "why", "")},
+		OtherVersions: []string{"c runs version 4"},
+		HealthChecks:  []HealthCheck{{"etcd", Unhealthy, "its member is unhealthy"}, {"load balancer", Unhealthy, "it is unhealthy at the API"}},
+		Volumes:       []Volume{{Ref: disk, ID: "vol-1", AttachedTo: "i-new", InstanceState: "running", Attachment: "attached", AttachedAt: now.Add(-age)}},
 	}
 	for _, c := range change {
 		c(&m)
@@ -36,30 +36,30 @@ func master(age time.Duration, change ...func(*Node)) Node {
 
 func held(state, attachment string) func(*Node) {
 	return func(m *Node) {
-		m.Volumes[0].Holder, m.Volumes[0].HolderState, m.Volumes[0].Attachment = "i-old", state, attachment
-		m.Volumes[0].Attached = now.Add(-30 * time.Hour)
+		m.Volumes[0].AttachedTo, m.Volumes[0].InstanceState, m.Volumes[0].Attachment = "i-old", state, attachment
+		m.Volumes[0].AttachedAt = now.Add(-30 * time.Hour)
 	}
 }
 
-func back(m *Node) { m.Missing = nil }
+func back(m *Node) { m.Problems = nil }
 func rolledFrom6(m *Node) {
-	m.Marks.From = Mark{At: now.Add(-time.Hour), Version: "6"}
-	m.Marks.Old = []string{topology.TagRolledFrom}
+	m.Marks.RolledFrom = Mark{At: now.Add(-time.Hour), Version: "6"}
+	m.Marks.TagKeys = []string{topology.TagRolledFrom}
 }
-func stepsToo(m *Node)   { m.Rolls = true }
+func stepsToo(m *Node)   { m.RolloutPending = true }
 func noInstance(m *Node) { m.Instances = nil }
 func endedBefore(m *Node) {
-	m.Marks.Ended = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
+	m.Marks.Terminated = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-before", Count: 1}
 }
 func endedThis(m *Node) {
-	m.Marks.Ended = Mark{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
+	m.Marks.Terminated = Mark{Digest: "new", At: now.Add(-time.Minute), Instance: "i-new", Count: 1}
 }
 func haltedAt7(m *Node) {
-	m.Marks.Halt = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", Good: "6", Image: "ami-7"}
+	m.Marks.Halt = Mark{Digest: "new", At: now.Add(-time.Hour), Instance: "i-new", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 }
 func pinned6(m *Node)     { m.Pinned = "6" }
 func instanceOf6(m *Node) { m.Instances[0].Version = "6" }
-func neverGood(m *Node)   { m.Marks.Halt.Good = "" }
+func neverGood(m *Node)   { m.Marks.Halt.LastGoodVersion = "" }
 func launchFails(ago time.Duration, words string) func(*Node) {
 	return func(m *Node) { m.Instances = nil; m.Launch = Launch{Failure: words, Since: now.Add(-ago)} }
 }
@@ -70,22 +70,22 @@ func unhealthy(ago time.Duration, instance string) func(*Node) {
 
 // heard lets one more witness speak.
 func heard(says CheckResult) func(*Node) {
-	return func(m *Node) { m.Witnesses = append(m.Witnesses, Witness{"node", says, "its node is ready"}) }
+	return func(m *Node) { m.HealthChecks = append(m.HealthChecks, HealthCheck{"node", says, "its node is ready"}) }
 }
 
 // alone leaves only etcd to speak against the instance.
 func alone(m *Node) {
-	m.Witnesses = []Witness{m.Witnesses[0], {"API server", Unknown, "Kubernetes does not answer"}}
+	m.HealthChecks = []HealthCheck{m.HealthChecks[0], {"API server", Unknown, "Kubernetes does not answer"}}
 }
 
 // unseen is one that nobody could ask, and of which nobody says anything bad.
 func unseen(m *Node) {
-	m.Missing = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", "b", "etcd", "main", "why", ": no route to host")}
-	m.Witnesses = []Witness{{"etcd", Unknown, ""}, {"load balancer", Healthy, "it is healthy at the API"}}
+	m.Problems = []condition.Condition{condition.Of(condition.EtcdMemberUnknown, "member", "b", "etcd", "main", "why", ": no route to host")}
+	m.HealthChecks = []HealthCheck{{"etcd", Unknown, ""}, {"load balancer", Healthy, "it is healthy at the API"}}
 }
 
 func inDoubt(ago time.Duration) func(*Node) {
-	return func(m *Node) { m.Marks.Unhealthy = Mark{At: now.Add(-ago), Instance: "i-new", Doubt: true} }
+	return func(m *Node) { m.Marks.Unhealthy = Mark{At: now.Add(-ago), Instance: "i-new", Inconclusive: true} }
 }
 
 const noRoom = "We currently do not have sufficient m5.large capacity in the Availability Zone you requested (us-east-1b). Our system will be working on provisioning additional capacity. Launching EC2 instance failed."
@@ -118,7 +118,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"of one that nobody could ask nothing bad is said", master(time.Hour, unseen), Wait, "i-new", "cannot be observed: the health of member b of etcd main is unknown: no route to host", condition.Operator},
 		{"nor if that was so before", master(time.Hour, unseen, inDoubt(time.Hour)), Wait, "i-new", "cannot be observed", condition.Operator},
 		{"one witness against it is not no answer", master(time.Hour, unseen, inDoubt(time.Hour), heard(Unhealthy)), Wait, "i-new", "but it is healthy at the API", condition.Operator},
-		{"nor is a fault that no witness confirms", master(time.Hour, inDoubt(time.Hour), func(m *Node) { m.Witnesses = nil }), Wait, "i-new", "no other check confirms it. One failed check", condition.Operator},
+		{"nor is a fault that no witness confirms", master(time.Hour, inDoubt(time.Hour), func(m *Node) { m.HealthChecks = nil }), Wait, "i-new", "no other check confirms it. One failed check", condition.Operator},
 		{"the first witness that could not be asked is named", master(time.Hour, inDoubt(time.Hour), alone, heard(Unknown)), Wait, "i-new", "confirms it (Kubernetes does not answer).", condition.Operator},
 		{"one that a roll replaces is left to the roll", master(time.Hour, stepsToo), "", "", "", ""},
 
@@ -142,7 +142,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"nor from one that boots", master(time.Hour, held("pending", "attached")), Wait, "vol-1", "which is pending and may write to it", condition.Operator},
 		{"nor from one that nobody knows", master(time.Hour, held("", "attached")), Wait, "vol-1", "not known to be terminated", condition.Operator},
 		{"one that AWS forgot is dead", master(11*time.Minute, held(StateNotListed, "attached")), ForceDetach, "vol-1", "by force", condition.Service},
-		{"one that AWS does not show yet is not", master(11*time.Minute, held(StateNotListed, "attached"), func(m *Node) { m.Volumes[0].Attached = now.Add(-50 * time.Minute) }),
+		{"one that AWS does not show yet is not", master(11*time.Minute, held(StateNotListed, "attached"), func(m *Node) { m.Volumes[0].AttachedAt = now.Add(-50 * time.Minute) }),
 			Wait, "vol-1", "may write to it", condition.Operator},
 
 		{"the first instance of a new template gets its time", master(14*time.Minute, rolledFrom6), "", "", "", ""},
@@ -165,7 +165,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 		{"but not before it was replaced", master(time.Hour, back, rolledFrom6, instanceOf6), "", "", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := c.facts.Judge()
+			a := c.facts.NextAction()
 			target := a.Instance
 			if a.Volume != "" {
 				target = a.Volume
@@ -185,7 +185,7 @@ func TestWhatIsDoneAboutAControlPlaneNode(t *testing.T) {
 func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
 	const m = time.Minute
 	ago := func(d time.Duration) time.Time { return now.Add(-d) }
-	limited := func(n *Node) { n.Limit = 40 * m }
+	limited := func(n *Node) { n.ReadyWithin = 40 * m }
 	for name, c := range map[string]struct {
 		facts        Node
 		since, until time.Time
@@ -208,7 +208,7 @@ func TestAReasonSaysSinceWhenAndUntilWhen(t *testing.T) {
 		"nor has a volume on an instance that runs": {facts: master(11*m, held("running", "attached")), since: ago(11 * m)},
 		"a proven template may fail for ever":       {facts: master(0, launchFails(50*m, noRoom)), since: ago(50 * m)},
 	} {
-		if got := c.facts.Judge().Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
+		if got := c.facts.NextAction().Reason; !got.Since.Equal(c.since) || !got.Until.Equal(c.until) {
 			t.Errorf("%s: since %s until %s, want %s and %s: %s", name, got.Since, got.Until, c.since, c.until, got)
 		}
 	}
@@ -227,8 +227,8 @@ func TestATimeIsOverAtItsLimitAndNotASecondSooner(t *testing.T) {
 		for written, limit := range map[time.Duration]time.Duration{0: 15 * time.Minute, 5 * time.Minute: 5 * time.Minute, 2 * time.Hour: 2 * time.Hour} {
 			for after, want := range map[time.Duration]Verb{limit - time.Second: c.before, limit: c.at} {
 				n := c.facts(after)
-				n.Limit = written
-				if got := n.Judge().Verb; got != want {
+				n.ReadyWithin = written
+				if got := n.NextAction().Verb; got != want {
 					t.Errorf("%s, after %s of %s: %q, want %q", name, after, limit, got, want)
 				}
 			}

@@ -52,7 +52,7 @@ func (s story) observe(letter byte) (story, Node, Advice) {
 	if letter == 'w' {
 		s.ended = 0
 	}
-	return s, n, n.Judge()
+	return s, n, n.NextAction()
 }
 
 // follow does what package controlplane does with an advice, where the gate is open.
@@ -60,18 +60,18 @@ func (s story) follow(n Node, a Advice) story {
 	s.tags = maps.Clone(s.tags)
 	switch a.Verb {
 	case RecordUnhealthy:
-		s.tags[topology.TagUnhealthy] = Mark{At: s.now, Instance: a.Instance, Doubt: a.Doubt}.String()
+		s.tags[topology.TagUnhealthy] = Mark{At: s.now, Instance: a.Instance, Inconclusive: a.Inconclusive}.String()
 	case ClearMarks:
-		for _, key := range n.Marks.Old {
+		for _, key := range n.Marks.TagKeys {
 			delete(s.tags, key)
 		}
 	case Halt:
 		s.tags[topology.TagHalted] = n.HaltMark(a, "ami-7").String()
 		s.halts++
 	case RollBackGroup:
-		s.pinned = n.Marks.Halt.Good
+		s.pinned = n.Marks.Halt.LastGoodVersion
 	case Terminate:
-		if !n.Marks.Halt.Set() {
+		if !n.Marks.Halt.IsSet() {
 			s.tags[topology.TagTerminated] = n.TerminationMark(a.Instance).String()
 		}
 		s.instance = Instance{ID: fmt.Sprint("i-", len(s.all)), Version: s.pinned, Launched: s.now}
@@ -126,7 +126,7 @@ func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
 	advised := everyStory(t, begun, 5, func(s story, n Node, a Advice) []rule {
 		last := s.seen[len(s.seen)-1]
 		failing, onTrial := last == 'x' || last == 'p', s.halts == 0 && !strings.Contains(s.all, "w")
-		halt := Mark{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", Good: "6", Image: "ami-7"}
+		halt := Mark{At: n.Marks.Halt.At, Instance: "i-0", Version: "7", LastGoodVersion: "6", Image: "ami-7"}
 		return []rule{
 			{"a template that never worked halts as soon as its time is over and two witnesses agree", (a.Verb == Halt) != (onTrial && failing && len(s.all) > 1)},
 			{"no instance is ended while its template is on trial", a.Verb == Terminate && onTrial},
@@ -135,7 +135,7 @@ func TestARollHaltsOnceAndGoesBackOnce(t *testing.T) {
 			{"then the instance of the bad version is ended if two witnesses agree, and no other",
 				s.pinned == "6" && (a.Verb == Terminate) != (s.instance.Version == "7" && (failing || last == 'z'))},
 			{"a halt is always reported, and never forgotten", s.halts > 0 && (a.Reason.Code == "" || a.Verb == ClearMarks)},
-			{"a template that worked once leaves no way back", s.halts == 0 && strings.Contains(s.all[:len(s.all)-1], "w") && n.Marks.From.Set()},
+			{"a template that worked once leaves no way back", s.halts == 0 && strings.Contains(s.all[:len(s.all)-1], "w") && n.Marks.RolledFrom.IsSet()},
 		}
 	})
 	wantAllAdvised(t, advised, Halt, RollBackGroup, Terminate, ClearMarks)

@@ -14,19 +14,19 @@ import (
 type Volume struct {
 	Ref topology.Ref
 	ID  string
-	// Holder is the instance that it is attached to, or empty.
-	Holder string
-	// HolderState is EC2's state of that instance; empty if it is unknown.
-	HolderState string
-	// HolderEnded is when the shutdown of that instance began; zero if AWS does not report it.
-	HolderEnded time.Time
-	// Ending is set if the group is terminating the holder. That takes as long as its connection draining and lifecycle hooks
-	// need.
-	Ending bool
+	// AttachedTo is the instance that it is attached to, or empty.
+	AttachedTo string
+	// InstanceState is EC2's state of that instance; empty if it is unknown.
+	InstanceState string
+	// ShutdownBegan is when the shutdown of that instance began; zero if AWS does not report it.
+	ShutdownBegan time.Time
+	// InstanceTerminating is set if the group is terminating the holder. That takes as long as its connection draining and
+	// lifecycle hooks need.
+	InstanceTerminating bool
 	// Attachment is EC2's state of the attachment: attaching, attached, detaching, busy.
 	Attachment string
-	// Attached is when the volume was attached.
-	Attached time.Time
+	// AttachedAt is when the volume was attached.
+	AttachedAt time.Time
 }
 
 // freeAttachedVolumes handles the first etcd volume that has stayed attached to another instance for too long. It is only
@@ -34,7 +34,7 @@ type Volume struct {
 func (n Node) freeAttachedVolumes() Advice {
 	instance := n.onlyInstance()
 	for _, v := range n.Volumes {
-		if v.Holder == "" || v.Holder == instance.ID {
+		if v.AttachedTo == "" || v.AttachedTo == instance.ID {
 			continue
 		}
 		if a := n.detachAdvice(v, instance); a.Verb != "" {
@@ -47,13 +47,13 @@ func (n Node) freeAttachedVolumes() Advice {
 // detachAdvice chooses between detaching, detaching by force and waiting for a volume that the instance needs. It returns no
 // advice before [DetachAfter], or while the group is terminating the holder.
 func (n Node) detachAdvice(v Volume, instance Instance) Advice {
-	since := slices.MaxFunc([]time.Time{instance.Launched, v.HolderEnded}, time.Time.Compare)
+	since := slices.MaxFunc([]time.Time{instance.Launched, v.ShutdownBegan}, time.Time.Compare)
 	waited := n.Now.Sub(since)
-	if waited < DetachAfter || v.Ending {
+	if waited < DetachAfter || v.InstanceTerminating {
 		return Advice{}
 	}
-	a := Advice{Volume: v.ID, Instance: v.Holder, Attached: v.Attached}
-	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.Holder, cmp.Or(v.HolderState, "not known to be terminated"))
+	a := Advice{Volume: v.ID, Instance: v.AttachedTo, AttachedAt: v.AttachedAt}
+	attachment := fmt.Sprintf("%s (%s) is still attached to instance %s, which is %s", v.Ref, v.ID, v.AttachedTo, cmp.Or(v.InstanceState, "not known to be terminated"))
 	switch {
 	case v.isHolderStopped(n.Now) && waited >= ForceAfter:
 		a.Verb = ForceDetach
@@ -74,11 +74,11 @@ func (n Node) detachAdvice(v Volume, instance Instance) Advice {
 // isHolderStopped reports whether the instance that has the volume attached is certain not to run. If EC2 does not list the
 // instance, the attachment must be more than an hour old: a newer instance may just not be listed yet.
 func (v Volume) isHolderStopped(now time.Time) bool {
-	switch v.HolderState {
+	switch v.InstanceState {
 	case "terminated", "stopped":
 		return true
 	case StateNotListed:
-		return !v.Attached.IsZero() && now.Sub(v.Attached) > terminatedVisibleFor
+		return !v.AttachedAt.IsZero() && now.Sub(v.AttachedAt) > terminatedVisibleFor
 	}
 	return false
 }
@@ -93,5 +93,5 @@ func (v Volume) CanDetach(force bool, now time.Time) bool {
 }
 
 func (v Volume) isHolderStopping() bool {
-	return v.HolderState == "shutting-down" || v.HolderState == "stopping"
+	return v.InstanceState == "shutting-down" || v.InstanceState == "stopping"
 }

@@ -26,7 +26,7 @@ var holders = []struct {
 
 func TestTheCheckRightBeforeADetachGoesByTheStateOfTheInstance(t *testing.T) {
 	for _, h := range holders {
-		v := Volume{HolderState: h.state, Attached: h.attached}
+		v := Volume{InstanceState: h.state, AttachedAt: h.attached}
 		if detach, force := v.CanDetach(false, now), v.CanDetach(true, now); detach != h.detach || force != h.force {
 			t.Errorf("%+v: detach %t, force %t", h, detach, force)
 		}
@@ -40,7 +40,7 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 			for _, ended := range ages {
 				n := master(launched)
 				n.Volumes = append(n.Volumes, Volume{ID: "vol-free"}, Volume{
-					ID: "vol-2", Holder: "i-old", HolderState: h.state, HolderEnded: now.Add(-ended), Attachment: "attached", Attached: h.attached,
+					ID: "vol-2", AttachedTo: "i-old", InstanceState: h.state, ShutdownBegan: now.Add(-ended), Attachment: "attached", AttachedAt: h.attached,
 				})
 				var want Verb
 				switch waited := min(launched, ended); {
@@ -51,12 +51,12 @@ func TestAVolumeIsDetachedAfterFiveMinutesAndForcedAfterTen(t *testing.T) {
 				case waited >= 5*time.Minute:
 					want = Wait
 				}
-				a := n.Judge()
-				if a.Verb != want || want != "" && (a.Volume != "vol-2" || a.Instance != "i-old" || !a.Attached.Equal(h.attached)) {
+				a := n.NextAction()
+				if a.Verb != want || want != "" && (a.Volume != "vol-2" || a.Instance != "i-old" || !a.AttachedAt.Equal(h.attached)) {
 					t.Fatalf("%+v for %s, successor launched %s ago: %+v, want %q", h, ended, launched, a, want)
 				}
-				n.Volumes[2].Ending = true
-				if a := n.Judge(); !a.IsEmpty() {
+				n.Volumes[2].InstanceTerminating = true
+				if a := n.NextAction(); !a.IsEmpty() {
 					t.Fatalf("%+v: %q while its group is still terminating it", h, a.Verb)
 				}
 			}

@@ -15,10 +15,11 @@ type Workers struct {
 	Instances []Worker
 	// Needed is how many instances have to be in service.
 	Needed int
-	// Judged is set if the whole control plane works. Otherwise no worker can join, so a failure says nothing about the group.
-	Judged bool
-	// LeftToOwner reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
-	LeftToOwner bool
+	// ControlPlaneHealthy is set if the whole control plane works. Otherwise no worker can join, so a failure says nothing about
+	// the group.
+	ControlPlaneHealthy bool
+	// KeepsOldInstances reports that Quorate does not terminate the group's old instances: drainAndTerminate is false.
+	KeepsOldInstances bool
 }
 
 // A Worker is one instance of such a group, or one that it detached.
@@ -31,13 +32,13 @@ type Worker struct {
 	Ready bool
 	// Joined is set if it has been ready at some time.
 	Joined bool
-	// Why says why it is not ready.
-	Why      string
-	Detached bool
-	Leaving  bool
-	Draining bool
-	// Witnesses are the results of its health checks. Those outside Kubernetes are only made if [Workers.Suspect] is true.
-	Witnesses []Witness
+	// NotReadyReason says why it is not ready.
+	NotReadyReason string
+	Detached       bool
+	Leaving        bool
+	Draining       bool
+	// HealthChecks are the results of its health checks. Those outside Kubernetes are only made if [Workers.IsOverdue] is true.
+	HealthChecks []HealthCheck
 }
 
 // workerRepairRules are applied in order, and the first that returns advice decides.
@@ -50,9 +51,9 @@ var workerRepairRules = []repairRule[Workers]{
 	Workers.terminateUnjoined,
 }
 
-// Judge returns the next repair action for a worker group.
-func (w Workers) Judge() Advice {
-	w.Limit = w.readyLimit()
+// NextAction returns the next repair action for a worker group.
+func (w Workers) NextAction() Advice {
+	w.ReadyWithin = w.readyLimit()
 	return applyRules(w, w.Group, workerRepairRules)
 }
 
@@ -62,24 +63,24 @@ func (w Workers) groupName() string { return w.Ref.String() }
 // stops replacing instances if those of the old version are unhealthy too.
 func (w Workers) handleHalt() Advice {
 	h := w.Marks.Halt
-	if !h.Set() {
+	if !h.IsSet() {
 		return Advice{}
 	}
-	if h.Good == "" {
+	if h.LastGoodVersion == "" {
 		return w.waitWhileHalted(w.groupName(), "some of its instances stay on that version, because there is none to roll back to")
 	}
-	if w.Pinned != h.Good {
+	if w.Pinned != h.LastGoodVersion {
 		return w.rollBackGroup(w.groupName())
 	}
 	needsRollback := func(m Worker) bool { return !m.Leaving && (!m.New || m.Detached) }
 	if w.Health.Instance != "" && !slices.ContainsFunc(w.Instances, func(m Worker) bool { return needsRollback(m) && m.Draining }) {
-		return w.waitWhileHalted(w.groupName(), "new instances of version "+h.Good+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
+		return w.waitWhileHalted(w.groupName(), "new instances of version "+h.LastGoodVersion+" are not healthy either, so no more are replaced: "+w.Health.Overdue)
 	}
 	if slices.ContainsFunc(w.Instances, needsRollback) {
-		reason := condition.Of(condition.GroupStepsBack, "story", w.describeHalt(w.groupName()), "group", w.Ref, "version", h.Good)
+		reason := condition.Of(condition.GroupStepsBack, "story", w.describeHalt(w.groupName()), "group", w.Ref, "version", h.LastGoodVersion)
 		return Advice{Verb: RollBackInstances, Reason: reason.WithSince(h.At)}
 	}
-	return w.waitWhileHalted(w.groupName(), "the group runs version "+h.Good+" again")
+	return w.waitWhileHalted(w.groupName(), "the group runs version "+h.LastGoodVersion+" again")
 }
 
 // checkLaunches reports failed launches of a group that is below its desired capacity. They can halt the rollout of a new launch
@@ -91,8 +92,8 @@ func (w Workers) checkLaunches() Advice {
 	if w.isTemplateUnproven() && w.hasReadyNewInstance() && !w.checkCanary().IsEmpty() {
 		return Advice{}
 	}
-	if !w.Judged || w.hasReadyNewInstance() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
-		w.Marks.From = Mark{}
+	if !w.ControlPlaneHealthy || w.hasReadyNewInstance() { // during an outage, or after one has succeeded, failed launches say nothing about a new template
+		w.Marks.RolledFrom = Mark{}
 	}
 	return w.handleLaunchFailure(w.groupName())
 }
@@ -107,7 +108,7 @@ func (w Workers) checkCanary() Advice {
 	if len(attached) == 0 && w.Desired == 0 {
 		return Advice{Verb: ClearMarks} // an empty group cannot test the template
 	}
-	if w.Health.Overdue != "" && w.Judged {
+	if w.Health.Overdue != "" && w.ControlPlaneHealthy {
 		return w.haltRollout(Instance{ID: w.Health.Instance, Version: w.Pinned}, w.groupName(), w.Health.Since, w.Health.Overdue)
 	}
 	if w.hasReadyNewInstance() && w.isComplete() {
@@ -117,8 +118,8 @@ func (w Workers) checkCanary() Advice {
 		return Advice{}
 	}
 	for _, m := range attached {
-		if m.New && w.Judged && w.Now.Sub(m.Launched) > w.Limit {
-			return w.haltRollout(Instance{ID: m.ID, Version: w.Pinned}, w.groupName(), m.Launched, "instance "+m.ID+" "+m.Why)
+		if m.New && w.ControlPlaneHealthy && w.Now.Sub(m.Launched) > w.ReadyWithin {
+			return w.haltRollout(Instance{ID: m.ID, Version: w.Pinned}, w.groupName(), m.Launched, "instance "+m.ID+" "+m.NotReadyReason)
 		}
 	}
 	return Advice{Verb: noAction}
@@ -128,7 +129,7 @@ func (w Workers) checkCanary() Advice {
 // version is kept until then, because a problem can show on any node, not only on the first.
 func (w Workers) isComplete() bool {
 	old := func(m Worker) bool { return !m.New && !m.Leaving }
-	return !w.Health.Unproven && (w.LeftToOwner || !slices.ContainsFunc(w.Instances, old))
+	return !w.Health.Unvalidated && (w.KeepsOldInstances || !slices.ContainsFunc(w.Instances, old))
 }
 
 // hasReadyNewInstance reports whether an instance of the pinned launch template version is ready.
@@ -148,13 +149,13 @@ func (w Workers) handleHealthyGroup() Advice {
 	if len(attached) < w.Needed || slices.ContainsFunc(attached, func(m Worker) bool { return !m.Joined }) {
 		return Advice{}
 	}
-	if len(w.Marks.Old) > 0 && !w.Rolls && !w.isTemplateUnproven() {
+	if len(w.Marks.TagKeys) > 0 && !w.RolloutPending && !w.isTemplateUnproven() {
 		return Advice{Verb: ClearMarks}
 	}
 	return Advice{Verb: noAction}
 }
 
-func (w Workers) skipIfControlPlaneDown() Advice { return noActionIf(!w.Judged) }
+func (w Workers) skipIfControlPlaneDown() Advice { return noActionIf(!w.ControlPlaneHealthy) }
 
 // establishedAgeFactor times the ready limit is the age from which an instance has probably joined at some time. It may then
 // have pods that cannot be drained.
@@ -165,13 +166,13 @@ const establishedAgeFactor = 4
 func (w Workers) IsOverdue(m Worker) bool {
 	age := w.Now.Sub(m.Launched)
 	isOverdue := !m.Joined && age > w.readyLimit()
-	isExempt := age > establishedAgeFactor*w.readyLimit() && w.Marks.Ended.Instance != m.ID
-	return w.Judged && isOverdue && !isExempt
+	isExempt := age > establishedAgeFactor*w.readyLimit() && w.Marks.Terminated.Instance != m.ID
+	return w.ControlPlaneHealthy && isOverdue && !isExempt
 }
 
 // exceedsTerminationLimit reports whether terminating the instance would be one too many in a row.
 func (w Workers) exceedsTerminationLimit(m Worker) bool {
-	return w.Marks.Ended.Count >= maxConsecutiveTerminations && w.Marks.Ended.Instance != m.ID
+	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != m.ID
 }
 
 // terminateUnjoined advises terminating the oldest instance that never joined and is confirmed to be broken. It does so only
@@ -182,13 +183,13 @@ func (w Workers) terminateUnjoined() Advice {
 	fallback := Advice{Verb: noAction}
 	for _, m := range w.activeInstances() {
 		switch {
-		case m.Joined, w.Rolls && !m.New: // the rollout replaces broken old instances first
-		case w.Now.Sub(m.Launched) <= w.Limit:
+		case m.Joined, w.RolloutPending && !m.New: // the rollout replaces broken old instances first
+		case w.Now.Sub(m.Launched) <= w.ReadyWithin:
 			return Advice{Verb: noAction} // still booting: wait to see whether it joins
-		case w.IsOverdue(m) && IsConfirmedBroken(m.Witnesses), w.exceedsTerminationLimit(m):
+		case w.IsOverdue(m) && IsConfirmedBroken(m.HealthChecks), w.exceedsTerminationLimit(m):
 			late = append(late, m)
 		default:
-			fallback = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.Why, "doubt", describeDoubt(m.Witnesses))}
+			fallback = Advice{Verb: Wait, Instance: m.ID, Reason: condition.Of(condition.WorkerNotReady, "instance", m.ID, "group", w.Ref, "why", m.NotReadyReason, "doubt", describeDoubt(m.HealthChecks))}
 		}
 	}
 	if len(late) == 0 {
@@ -196,11 +197,11 @@ func (w Workers) terminateUnjoined() Advice {
 	}
 	m := slices.MinFunc(late, func(a, b Worker) int { return a.Launched.Compare(b.Launched) })
 	if w.exceedsTerminationLimit(m) {
-		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.Why, w.Marks.Ended.Count)
+		failures := fmt.Sprintf("instance %s of %s never joined (%s), nor did %d before it", m.ID, w.Ref, m.NotReadyReason, w.Marks.Terminated.Count)
 		reason := condition.Of(condition.ReplacementsFailing, "failures", failures)
 		return Advice{Verb: Wait, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
 	}
-	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.Limit), m.Why)
+	failure := fmt.Sprintf("instance %s of %s did not join within %s (%s)", m.ID, w.Ref, printable.Duration(w.ReadyWithin), m.NotReadyReason)
 	reason := condition.Of(condition.NodeEnded, "failure", failure, "group", w.Ref)
 	return Advice{Verb: Terminate, Instance: m.ID, Reason: reason.WithSince(m.Launched)}
 }

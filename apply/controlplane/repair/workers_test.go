@@ -14,7 +14,7 @@ import (
 func pool(instances []Worker, change ...func(*Workers)) Workers {
 	w := Workers{
 		Group:     Group{Ref: group, Now: now, Digest: "new", Desired: len(instances), Pinned: "7"},
-		Instances: slices.Clone(instances), Needed: len(instances), Judged: true,
+		Instances: slices.Clone(instances), Needed: len(instances), ControlPlaneHealthy: true,
 	}
 	for i := range w.Instances {
 		w.Instances[i].ID = fmt.Sprint("i-", i)
@@ -28,41 +28,41 @@ func pool(instances []Worker, change ...func(*Workers)) Workers {
 var (
 	working  = Worker{New: true, Ready: true, Joined: true, Launched: now.Add(-time.Hour)}
 	notReady = Worker{New: true, Joined: true, Launched: now.Add(-time.Hour)}
-	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
-	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
-	stuck    = Worker{New: true, Launched: now.Add(-time.Hour), Witnesses: saying(Unhealthy, Unhealthy)}
-	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute), Witnesses: saying(Unhealthy, Unhealthy)}
+	booting  = Worker{New: true, Launched: now.Add(-14 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
+	overdue  = Worker{New: true, Launched: now.Add(-16 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
+	stuck    = Worker{New: true, Launched: now.Add(-time.Hour), HealthChecks: saying(Unhealthy, Unhealthy)}
+	missed   = Worker{New: true, Launched: now.Add(-61 * time.Minute), HealthChecks: saying(Unhealthy, Unhealthy)}
 )
 
-func saying(words ...CheckResult) (all []Witness) {
+func saying(words ...CheckResult) (all []HealthCheck) {
 	for _, word := range words {
-		all = append(all, Witness{Says: word})
+		all = append(all, HealthCheck{Result: word})
 	}
 	return all
 }
 
-func judgedBy(w Worker, words ...CheckResult) Worker { w.Witnesses = saying(words...); return w }
+func judgedBy(w Worker, words ...CheckResult) Worker { w.HealthChecks = saying(words...); return w }
 
 func outdated(w Worker) Worker { w.New = false; return w }
 func detached(w Worker) Worker { w.Detached = true; return w }
 func leaving(w Worker) Worker  { w.Leaving = true; return w }
 
-func controlPlaneDown(w *Workers) { w.Judged = false }
-func rolling(w *Workers)          { w.Rolls = true }
+func controlPlaneDown(w *Workers) { w.ControlPlaneHealthy = false }
+func rolling(w *Workers)          { w.RolloutPending = true }
 func steppedBack(w *Workers)      { w.Pinned = "6" }
 func oneShort(w *Workers)         { w.Desired++; w.Needed++ }
 
 func onTrial(w *Workers) {
-	w.Marks.From, w.Marks.Old = Mark{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.Old, topology.TagRolledFrom)
+	w.Marks.RolledFrom, w.Marks.TagKeys = Mark{At: now.Add(-2 * time.Hour), Version: "6"}, append(w.Marks.TagKeys, topology.TagRolledFrom)
 }
 
 func rollHalted(w *Workers) {
-	w.Marks.Halt, w.Marks.Old = Mark{At: now, Version: "7", Good: "6"}, append(w.Marks.Old, topology.TagHalted)
+	w.Marks.Halt, w.Marks.TagKeys = Mark{At: now, Version: "7", LastGoodVersion: "6"}, append(w.Marks.TagKeys, topology.TagHalted)
 }
 
 func terminated(count int, last string) func(*Workers) {
 	return func(w *Workers) {
-		w.Marks.Ended, w.Marks.Old = Mark{At: now, Count: count, Instance: last}, append(w.Marks.Old, topology.TagTerminated)
+		w.Marks.Terminated, w.Marks.TagKeys = Mark{At: now, Count: count, Instance: last}, append(w.Marks.TagKeys, topology.TagTerminated)
 	}
 }
 
@@ -86,7 +86,7 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		{"nor against the word of one", pool(of{judgedBy(overdue, Unhealthy, Unhealthy, Healthy)}), Wait, "i-0", condition.WorkerNotReady},
 		{"nor if the second takes its word back during the drain", pool(of{judgedBy(overdue, Unhealthy)}, terminated(3, "i-0")), Wait, "i-0", condition.WorkerNotReady},
 		{"one in doubt holds up no other repair", pool(of{judgedBy(stuck, Unhealthy), overdue}), Terminate, "i-1", condition.NodeEnded},
-		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.Limit = time.Hour }), "", "", ""},
+		{"the manifest can give it longer", pool(of{overdue}, func(w *Workers) { w.ReadyWithin = time.Hour }), "", "", ""},
 		{"the oldest goes first", pool(of{overdue, stuck, overdue}), Terminate, "i-1", condition.NodeEnded},
 		{"an outdated one is left to its roll", pool(of{outdated(stuck), overdue}, rolling), Terminate, "i-1", condition.NodeEnded},
 		{"but only if there is a roll", pool(of{outdated(stuck), overdue}), Terminate, "i-0", condition.NodeEnded},
@@ -121,10 +121,10 @@ func TestWhatIsDoneAboutAWorkerGroup(t *testing.T) {
 		{"then the instances follow", pool(of{working, outdated(overdue)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
 		{"a detached one is not left behind", pool(of{working, detached(working)}, rollHalted, steppedBack), RollBackInstances, "", condition.GroupStepsBack},
 		{"then the group waits for a commit", pool(of{working, leaving(outdated(overdue))}, rollHalted, steppedBack), Wait, "", condition.RollHalted},
-		{"without a good version it stays", pool(of{overdue}, rollHalted, func(w *Workers) { w.Marks.Halt.Good = "" }), Wait, "", condition.RollHalted},
+		{"without a good version it stays", pool(of{overdue}, rollHalted, func(w *Workers) { w.Marks.Halt.LastGoodVersion = "" }), Wait, "", condition.RollHalted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if a := c.facts.Judge(); a.Verb != c.verb || a.Instance != c.instance || a.Reason.Code != c.code {
+			if a := c.facts.NextAction(); a.Verb != c.verb || a.Instance != c.instance || a.Reason.Code != c.code {
 				t.Errorf("%q %q with %s (%s), want %q %q with %s", a.Verb, a.Instance, a.Reason.Code, a.Reason, c.verb, c.instance, c.code)
 			}
 		})
@@ -178,16 +178,16 @@ func workerRules(w Workers, a Advice) []rule {
 			coming = coming || m.Launched.Equal(booting.Launched)
 		}
 	}
-	halted, trial := w.Marks.Halt.Set(), w.Marks.From.Set() && w.Pinned == "7"
+	halted, trial := w.Marks.Halt.IsSet(), w.Marks.RolledFrom.IsSet() && w.Pinned == "7"
 	return []rule{
 		{"an instance that has joined may run pods, and is not terminated", a.Verb == Terminate && target.Joined},
-		{"no instance is terminated on one word", a.Verb == Terminate && len(target.Witnesses) < 2},
+		{"no instance is terminated on one word", a.Verb == Terminate && len(target.HealthChecks) < 2},
 		{"an instance that has run for long is not terminated", a.Verb == Terminate && target.Launched.Equal(missed.Launched)},
 		{"only an instance of the group is terminated", a.Verb == Terminate && (target.ID == "" || target.Detached || target.Leaving)},
 		{"none is terminated while one boots", a.Verb == Terminate && coming},
-		{"at most three are terminated in a row", a.Verb == Terminate && w.Marks.Ended.Count == 3},
+		{"at most three are terminated in a row", a.Verb == Terminate && w.Marks.Terminated.Count == 3},
 		{"a canary is not replaced by another", a.Verb == Terminate && trial && !proven},
-		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.Judged},
+		{"no instance is blamed while the control plane is down", a.Instance != "" && !w.ControlPlaneHealthy},
 		{"only a template on trial halts a roll", a.Verb == Halt && !trial},
 		{"a template with a ready instance halts no roll", a.Verb == Halt && proven},
 		{"the way back stays until the template is proven", a.Verb == ClearMarks && trial && !proven},
@@ -204,7 +204,7 @@ func TestNoAdviceAboutTwoWorkersViolatesARule(t *testing.T) {
 		for _, first := range kinds {
 			for _, second := range kinds {
 				w := pool([]Worker{first, second}, changes...)
-				a := w.Judge()
+				a := w.NextAction()
 				advised[a.Verb] = true
 				wantRulesKept(t, w, a, workerRules(w, a))
 			}

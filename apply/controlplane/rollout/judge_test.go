@@ -55,20 +55,20 @@ func (p *plane) others(i int) int {
 // facts are what a process sees.
 func (p *plane) facts(i int) Replacement {
 	m := p.instance[i]
-	f := Replacement{ID: fmt.Sprint("i-", i), Zone: fmt.Sprint("1", i), Open: true, Leaving: m.marked, Leads: m.leads, Unhealthy: !p.member(i)}
+	f := Replacement{ID: fmt.Sprint("i-", i), Zone: fmt.Sprint("1", i), GateOpen: true, Leaving: m.marked, HostsLeader: m.leads, Unhealthy: !p.member(i)}
 	for j := range p.instance {
 		if j == i {
 			continue
 		}
 		if !p.back(j) {
-			f.Open, f.Closed = false, closed(fmt.Sprintf("%d is not back", j))
+			f.GateOpen, f.GateReason = false, closed(fmt.Sprintf("%d is not back", j))
 		}
 		if !p.member(j) && p.rng.IntN(3) > 0 { // or it is unknown why nobody hears of it
-			f.OtherBroken = fmt.Sprint(j)
+			f.OtherNodeFault = fmt.Sprint(j)
 		}
 	}
-	f.Balancers = []Balancer{{Name: "api", State: m.at, Serves: p.serves(i), Others: p.others(i)}}
-	b := Backup{Etcd: "main", From: "x"}
+	f.Balancers = []Balancer{{Name: "api", State: m.at, Healthy: p.serves(i), HealthyInOtherZones: p.others(i)}}
+	b := Backup{Etcd: "main", SourceMember: "x"}
 	if age := p.clock - p.backup; p.backup > 0 && age <= fresh {
 		b.Fresh = p.taken
 		if !p.taken {
@@ -76,7 +76,7 @@ func (p *plane) facts(i int) Replacement {
 		}
 	}
 	f.Backups = []Backup{b}
-	f.Node = Node{Asked: true, Ready: p.member(i)}
+	f.Node = Node{HasAccess: true, Ready: p.member(i)}
 	return f
 }
 
@@ -94,7 +94,7 @@ func (p *plane) reconcile(i int) error {
 		case TakeBackup:
 			p.backup, p.taken, f.Backups[0].Pending = p.clock, false, "begun"
 		case UpdateGroup:
-			f.Settled = true
+			f.GroupUpdated = true
 		case MarkLeaving:
 			m.marked, f.Leaving = true, true
 		case Deregister:
@@ -105,17 +105,17 @@ func (p *plane) reconcile(i int) error {
 		case Drain:
 			m.cordoned, f.Node.Drained = true, true
 			if m.pods = max(0, m.pods-1-p.rng.IntN(2)); m.pods > 0 {
-				f.Node.Left = draining("a pod")
+				f.Node.RemainingPods = draining("a pod")
 			}
 		case TransferLeadership:
-			f.HandedOver = true
+			f.TransferAttempted = true
 			p.lead(i)
 			p.moment() // that takes its time
-		case CheckAgain:
+		case RecheckGate:
 			p.moment() // things happen while it looks
 			again := p.facts(i)
-			again.Settled, again.HandedOver, again.Sure = f.Settled, f.HandedOver, true
-			again.Node.Drained, again.Node.Left = f.Node.Drained, f.Node.Left
+			again.GroupUpdated, again.TransferAttempted, again.GateRechecked = f.GroupUpdated, f.TransferAttempted, true
+			again.Node.Drained, again.Node.RemainingPods = f.Node.Drained, f.Node.RemainingPods
 			f = again
 		case Terminate:
 			if err := p.judge(i); err != nil {

@@ -12,12 +12,12 @@ import (
 type Replacement struct {
 	// ID is the instance ID. It is empty if no instance has to be replaced, and only the group's settings are updated.
 	ID, Zone string
-	// Open is set if the quorum gate allows the instance's removal. Otherwise Closed is the reason.
-	Open   bool
-	Closed condition.Condition
-	// OtherBroken describes a fault of another control-plane node; empty if there is none. Being out of service for a
+	// GateOpen is set if the quorum gate allows the instance's removal. Otherwise GateReason is the reason.
+	GateOpen   bool
+	GateReason condition.Condition
+	// OtherNodeFault describes a fault of another control-plane node; empty if there is none. Being out of service for a
 	// replacement is not a fault.
-	OtherBroken string
+	OtherNodeFault string
 	// Unhealthy is set if this node has a fault.
 	Unhealthy bool
 	// Repair is set if the instance is terminated because it is broken, and not for a rollout.
@@ -28,8 +28,8 @@ type Replacement struct {
 	// Downtime is set for the only control-plane node of a cluster. The gate is open for it only if the manifest allows
 	// the cluster to be down meanwhile.
 	Downtime bool
-	// Leads is set while a member on the instance leads its etcd cluster.
-	Leads bool
+	// HostsLeader is set while a member on the instance leads its etcd cluster.
+	HostsLeader bool
 	// Transfer is the backoff or failure that results from earlier attempts to transfer that leadership.
 	Transfer Transfer
 	// Backups has one entry for each etcd cluster.
@@ -39,8 +39,8 @@ type Replacement struct {
 	Balancers []Balancer
 	Node      Node
 
-	// The moves that this reconcile has made: UpdateGroup, TransferLeadership, CheckAgain and Terminate. They are not persisted.
-	Settled, HandedOver, Sure, Ended bool
+	// The moves that this reconcile has made: UpdateGroup, TransferLeadership, RecheckGate and Terminate. They are not persisted.
+	GroupUpdated, TransferAttempted, GateRechecked, Terminated bool
 }
 
 // A Transfer is the state of moving etcd leadership off an instance. The zero value allows an attempt now.
@@ -56,18 +56,18 @@ type Backup struct {
 	Fresh bool
 	// Pending describes the progress of a snapshot that has started; empty if there is none.
 	Pending string
-	// From is the member whose volume can be snapshotted. If it is empty, Lack says why.
-	From, Lack string
+	// SourceMember is the member whose volume can be snapshotted. If it is empty, NoSourceReason says why.
+	SourceMember, NoSourceReason string
 }
 
 // A Balancer is a load balancer in front of the instance.
 type Balancer struct {
 	Name string
 	State
-	// Serves is set while the instance is healthy there.
-	Serves bool
-	// Others counts healthy instances in other zones.
-	Others int
+	// Healthy is set while the instance is healthy there.
+	Healthy bool
+	// HealthyInOtherZones counts healthy instances in other zones.
+	HealthyInOtherZones int
 }
 
 // State is the registration state of an instance at a load balancer.
@@ -82,15 +82,15 @@ const (
 
 // A Node is the instance in Kubernetes.
 type Node struct {
-	// Asked is false without access to Kubernetes.
-	Asked bool
+	// HasAccess is false without access to Kubernetes.
+	HasAccess bool
 	// Error is set if Kubernetes did not answer.
 	Error string
 	// Ready is set if the node is Ready. It is also false for an instance that never joined.
 	Ready bool
-	// Drained is set once this reconcile has performed a drain step. Left describes the pods that remain.
-	Drained bool
-	Left    condition.Condition
+	// Drained is set once this reconcile has performed a drain step. RemainingPods describes the pods that remain.
+	Drained       bool
+	RemainingPods condition.Condition
 }
 
 // A Verb names the action of a move.
@@ -110,11 +110,11 @@ const (
 	Drain Verb = "drain"
 	// TransferLeadership moves etcd leadership to a member on another instance.
 	TransferLeadership Verb = "transfer leadership"
-	// CheckAgain observes the control plane and checks the quorum gate again, just before the termination.
-	CheckAgain Verb = "check again"
+	// RecheckGate observes the control plane and checks the quorum gate again, just before the termination.
+	RecheckGate Verb = "check again"
 	// Terminate terminates the instance. Its group launches a replacement.
 	Terminate Verb = "terminate"
-	// Release undoes Begin, Deregister and Drain.
+	// Release undoes MarkLeaving, Deregister and Drain.
 	Release Verb = "release"
 )
 
@@ -128,7 +128,7 @@ type Move struct {
 // Next returns the next move. The caller executes it, updates the facts, and calls Next again.
 func (r Replacement) Next() Move {
 	switch {
-	case r.Ended:
+	case r.Terminated:
 		return Move{Wait: condition.Of(condition.InstanceReplaced, "instance", r.ID, "zone", r.Zone)}
 	case r.Down:
 		return r.nextForDownNode()
@@ -138,15 +138,15 @@ func (r Replacement) Next() Move {
 		return Move{Wait: r.Transfer.Failure}
 	case r.ID != "" && r.canBackUp():
 		return Move{Verb: TakeBackup} // early: it costs no time while another zone boots
-	case !r.Open:
-		return Move{Wait: r.Closed}
-	case r.ID == "" && !r.Settled:
+	case !r.GateOpen:
+		return Move{Wait: r.GateReason}
+	case r.ID == "" && !r.GroupUpdated:
 		return Move{Verb: UpdateGroup}
 	case r.ID == "":
 		return Move{}
 	case r.missingBackup().Code != "":
 		return Move{Wait: r.missingBackup()}
-	case !r.Settled:
+	case !r.GroupUpdated:
 		return Move{Verb: UpdateGroup}
 	}
 	return r.nextToTakeOutOfService()
@@ -158,12 +158,12 @@ func (r Replacement) nextForDownNode() Move {
 	switch {
 	case r.canBackUp():
 		return Move{Verb: TakeBackup}
-	case !r.Open:
-		return Move{Wait: r.Closed}
+	case !r.GateOpen:
+		return Move{Wait: r.GateReason}
 	case r.missingBackup().Code != "":
 		return Move{Wait: r.missingBackup()}
-	case !r.Sure:
-		return Move{Verb: CheckAgain}
+	case !r.GateRechecked:
+		return Move{Verb: RecheckGate}
 	}
 	return Move{Verb: Terminate}
 }
@@ -192,17 +192,17 @@ func (r Replacement) nextToTakeOutOfService() Move {
 // broken instance is terminated even if the transfer fails, because an election costs less than a node that is never repaired.
 func (r Replacement) nextToTerminate() Move {
 	if r.Transfer.Failure.Code != "" && r.Repair {
-		r.HandedOver = true
-		r.Leads = false
+		r.TransferAttempted = true
+		r.HostsLeader = false
 	}
 	switch {
-	case r.Transfer.Backoff.Code != "" && !r.HandedOver:
+	case r.Transfer.Backoff.Code != "" && !r.TransferAttempted:
 		return Move{Wait: r.Transfer.Backoff}
-	case !r.HandedOver:
+	case !r.TransferAttempted:
 		return Move{Verb: TransferLeadership}
-	case !r.Sure:
-		return Move{Verb: CheckAgain}
-	case r.Leads && !r.Downtime:
+	case !r.GateRechecked:
+		return Move{Verb: RecheckGate}
+	case r.HostsLeader && !r.Downtime:
 		return Move{Wait: condition.Of(condition.LeadershipReturned, "instance", r.ID, "zone", r.Zone)}
 	}
 	return Move{Verb: Terminate}
@@ -216,23 +216,23 @@ func (r Replacement) LeaderStuck() bool {
 // mustReturnToService reports whether a leaving instance is needed again. Either another control-plane node is broken, and its
 // repair needs all other nodes, or no other node serves clients any more.
 func (r Replacement) mustReturnToService() bool {
-	if !r.Open && r.OtherBroken != "" {
+	if !r.GateOpen && r.OtherNodeFault != "" {
 		return true
 	}
-	downtimeAllowed := r.Downtime && r.Open
+	downtimeAllowed := r.Downtime && r.GateOpen
 	return !r.Unhealthy && r.hasBalancerWithoutOtherTargets() && !downtimeAllowed
 }
 
 // hasBalancerWithoutOtherTargets reports whether some load balancer has no other healthy instance.
 func (r Replacement) hasBalancerWithoutOtherTargets() bool {
-	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.Others == 0 })
+	return slices.ContainsFunc(r.Balancers, func(b Balancer) bool { return b.HealthyInOtherZones == 0 })
 }
 
 // NeedsDeregistration reports whether the load balancer may send clients to the instance, which then has to be deregistered. In a
 // rollout every registration counts, because a booting instance can become healthy at any moment. In a repair, an unhealthy
 // target stays registered, so that its health check remains available as evidence.
 func (r Replacement) NeedsDeregistration(b Balancer) bool {
-	keepsHealthCheck := r.Repair && r.Unhealthy && !b.Serves
+	keepsHealthCheck := r.Repair && r.Unhealthy && !b.Healthy
 	return b.State == Registered && !keepsHealthCheck
 }
 
@@ -240,7 +240,7 @@ func (r Replacement) NeedsDeregistration(b Balancer) bool {
 // a single-node control plane.
 func (r Replacement) findDependentBalancer() string {
 	for _, b := range r.Balancers {
-		if b.Serves && b.Others == 0 && !r.Downtime {
+		if b.Healthy && b.HealthyInOtherZones == 0 && !r.Downtime {
 			return b.Name
 		}
 	}
@@ -259,7 +259,7 @@ func (r Replacement) findBalancerInState(s State) string {
 
 // canBackUp reports whether some etcd cluster needs a snapshot that can be started now.
 func (r Replacement) canBackUp() bool {
-	return slices.ContainsFunc(r.Backups, func(b Backup) bool { return !b.Fresh && b.Pending == "" && b.From != "" })
+	return slices.ContainsFunc(r.Backups, func(b Backup) bool { return !b.Fresh && b.Pending == "" && b.SourceMember != "" })
 }
 
 // missingBackup returns the reason to wait for the first etcd cluster without a fresh snapshot, or the zero condition.
@@ -270,14 +270,14 @@ func (r Replacement) missingBackup() condition.Condition {
 		case b.Pending != "":
 			return condition.Of(condition.WaitingForSnapshot, "what", "etcd "+b.Etcd+", before an instance is terminated", "progress", b.Pending)
 		default:
-			return condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.Lack)
+			return condition.Of(condition.SnapshotImpossible, "etcd", b.Etcd, "why", b.NoSourceReason)
 		}
 	}
 	return condition.Condition{}
 }
 
 // isDrainable reports whether the node's pods can be evicted. That needs Kubernetes to answer, and a kubelet that can stop them.
-func (n Node) isDrainable() bool { return n.Asked && n.Error == "" && n.Ready }
+func (n Node) isDrainable() bool { return n.HasAccess && n.Error == "" && n.Ready }
 
 // pendingDrains returns what must still drain before the termination: load balancer connections and pods. It is zero if nothing
 // must.
@@ -290,10 +290,10 @@ func (r Replacement) pendingDrains() condition.Condition {
 	isOnlyNodeDeregistered := r.Downtime && r.findBalancerInState(Deregistered) != ""
 	mayCauseAPIOutage := r.Unhealthy || isOnlyNodeDeregistered
 	switch {
-	case r.Node.Left.Code == condition.DrainOverdue:
-		return r.Node.Left
-	case r.Node.Left.Code != "":
-		waits = append(waits, r.Node.Left)
+	case r.Node.RemainingPods.Code == condition.DrainOverdue:
+		return r.Node.RemainingPods
+	case r.Node.RemainingPods.Code != "":
+		waits = append(waits, r.Node.RemainingPods)
 	case r.Node.Error != "" && !mayCauseAPIOutage:
 		waits = append(waits, condition.Of(condition.DrainUnknown, "instance", r.ID, "zone", r.Zone, "why", r.Node.Error))
 	}

@@ -10,18 +10,18 @@ import (
 // ready is a control-plane node about which nothing speaks against its replacement, which has not begun.
 func ready() Replacement {
 	return Replacement{
-		ID: "i-a", Zone: "1a", Open: true,
-		Backups:   []Backup{{Etcd: "main", Fresh: true}, {Etcd: "events", Fresh: true}},
-		Balancers: []Balancer{{Name: "api", Serves: true, Others: 2}},
-		Node:      Node{Asked: true, Ready: true},
-		Settled:   true,
+		ID: "i-a", Zone: "1a", GateOpen: true,
+		Backups:      []Backup{{Etcd: "main", Fresh: true}, {Etcd: "events", Fresh: true}},
+		Balancers:    []Balancer{{Name: "api", Healthy: true, HealthyInOtherZones: 2}},
+		Node:         Node{HasAccess: true, Ready: true},
+		GroupUpdated: true,
 	}
 }
 
 // out is the same one when nothing is left to wait for.
 func out() Replacement {
 	m := ready()
-	m.Leaving, m.Balancers[0].State, m.Balancers[0].Serves, m.Node.Drained = true, Deregistered, false, true
+	m.Leaving, m.Balancers[0].State, m.Balancers[0].Healthy, m.Node.Drained = true, Deregistered, false, true
 	return m
 }
 
@@ -34,45 +34,47 @@ func TestWhatIsNextForAControlPlaneNode(t *testing.T) {
 		verb   Verb
 		wait   string
 	}{
-		"a group without an old instance is settled":      {Replacement{Open: true}, UpdateGroup, ""},
-		"and then nothing is left":                        {Replacement{Open: true, Settled: true}, "", ""},
-		"a closed gate is waited for":                     {with(ready(), func(m *Replacement) { m.Open, m.Closed = false, closed("main: no") }), "", "main: no"},
-		"a snapshot is taken while the gate is closed":    {with(ready(), func(m *Replacement) { m.Open = false; m.Backups[1] = Backup{Etcd: "events", From: "b"} }), TakeBackup, ""},
-		"a pending snapshot is not taken twice":           {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", From: "b", Pending: "40%"} }), "", "snapshot of etcd main, before an instance is terminated: 40%"},
-		"without any snapshot nothing goes":               {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", Lack: "nobody votes"} }), "", "none can be taken: nobody votes"},
-		"the group is settled before its instance goes":   {with(ready(), func(m *Replacement) { m.Settled = false }), UpdateGroup, ""},
+		"a group without an old instance is settled":      {Replacement{GateOpen: true}, UpdateGroup, ""},
+		"and then nothing is left":                        {Replacement{GateOpen: true, GroupUpdated: true}, "", ""},
+		"a closed gate is waited for":                     {with(ready(), func(m *Replacement) { m.GateOpen, m.GateReason = false, closed("main: no") }), "", "main: no"},
+		"a snapshot is taken while the gate is closed":    {with(ready(), func(m *Replacement) { m.GateOpen = false; m.Backups[1] = Backup{Etcd: "events", SourceMember: "b"} }), TakeBackup, ""},
+		"a pending snapshot is not taken twice":           {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", SourceMember: "b", Pending: "40%"} }), "", "snapshot of etcd main, before an instance is terminated: 40%"},
+		"without any snapshot nothing goes":               {with(ready(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", NoSourceReason: "nobody votes"} }), "", "none can be taken: nobody votes"},
+		"the group is settled before its instance goes":   {with(ready(), func(m *Replacement) { m.GroupUpdated = false }), UpdateGroup, ""},
 		"a mark comes first":                              {ready(), MarkLeaving, ""},
-		"the only one that serves stays":                  {with(ready(), func(m *Replacement) { m.Balancers[0].Others = 0 }), "", "the only usable target of api"},
-		"unless downtime is allowed":                      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Downtime = 0, true }), MarkLeaving, ""},
-		"one that does not serve takes nothing away":      {with(ready(), func(m *Replacement) { m.Balancers[0].Others, m.Balancers[0].Serves = 0, false }), MarkLeaving, ""},
+		"the only one that serves stays":                  {with(ready(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones = 0 }), "", "the only usable target of api"},
+		"unless downtime is allowed":                      {with(ready(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Downtime = 0, true }), MarkLeaving, ""},
+		"one that does not serve takes nothing away":      {with(ready(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Balancers[0].Healthy = 0, false }), MarkLeaving, ""},
 		"a marked instance leaves its load balancers":     {with(ready(), func(m *Replacement) { m.Leaving = true }), Deregister, ""},
-		"an only one serves while its pods are moved":     {with(ready(), func(m *Replacement) { m.Leaving, m.Downtime, m.Balancers[0].Others = true, true, 0 }), Drain, ""},
+		"an only one serves while its pods are moved":     {with(ready(), func(m *Replacement) { m.Leaving, m.Downtime, m.Balancers[0].HealthyInOtherZones = true, true, 0 }), Drain, ""},
 		"and until it ends":                               {with(ready(), func(m *Replacement) { m.Leaving, m.Downtime, m.Node.Drained = true, true, true }), TransferLeadership, ""},
 		"also if it is unhealthy, for it may yet recover": {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy = Registered, true }), Deregister, ""},
 		"but not those that are witnesses of a repair":    {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Unhealthy, m.Repair = Registered, true, true }), TransferLeadership, ""},
 		"while they drain its pods are moved":             {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Drained = Draining, false }), Drain, ""},
 		"open connections are waited for":                 {with(out(), func(m *Replacement) { m.Balancers[0].State = Draining }), "", "connections are being drained from instance i-a in 1a at api"},
-		"blocked pods are waited for":                     {with(out(), func(m *Replacement) { m.Node.Left = draining("pod a/b of Deployment/b: budget") }), "", "being drained: pod a/b of Deployment/b: budget"},
-		"both are said":                                   {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.Left = Draining, draining("pod a/b") }), "", "at api; instance i-a in 1a is being drained: pod a/b"},
+		"blocked pods are waited for":                     {with(out(), func(m *Replacement) { m.Node.RemainingPods = draining("pod a/b of Deployment/b: budget") }), "", "being drained: pod a/b of Deployment/b: budget"},
+		"both are said":                                   {with(out(), func(m *Replacement) { m.Balancers[0].State, m.Node.RemainingPods = Draining, draining("pod a/b") }), "", "at api; instance i-a in 1a is being drained: pod a/b"},
 		"a silent Kubernetes is waited for":               {with(out(), func(m *Replacement) { m.Node.Error = "Kubernetes does not answer" }), "", "Kubernetes does not answer"},
 		"but not by an unhealthy instance":                {with(out(), func(m *Replacement) { m.Node.Error, m.Unhealthy = "Kubernetes does not answer", true }), TransferLeadership, ""},
 		"nor by an only one that no client is sent to":    {with(out(), func(m *Replacement) { m.Node.Error, m.Downtime = "Kubernetes does not answer", true }), TransferLeadership, ""},
-		"a kubelet that fell silent is not waited for":    {with(out(), func(m *Replacement) { m.Node = Node{Asked: true} }), TransferLeadership, ""},
+		"a kubelet that fell silent is not waited for":    {with(out(), func(m *Replacement) { m.Node = Node{HasAccess: true} }), TransferLeadership, ""},
 		"without Kubernetes nothing is moved":             {with(out(), func(m *Replacement) { m.Node = Node{} }), TransferLeadership, ""},
 		"leadership is handed over":                       {out(), TransferLeadership, ""},
-		"then the gate is asked again":                    {with(out(), func(m *Replacement) { m.HandedOver = true }), CheckAgain, ""},
-		"and only then it ends":                           {with(out(), func(m *Replacement) { m.HandedOver, m.Sure = true, true }), Terminate, ""},
-		"unless leadership came back":                     {with(out(), func(m *Replacement) { m.HandedOver, m.Sure, m.Leads = true, true, true }), "", "returned to instance i-a"},
-		"which an only control-plane node always has":     {with(out(), func(m *Replacement) { m.HandedOver, m.Sure, m.Leads, m.Downtime = true, true, true, true }), Terminate, ""},
-		"its successor is waited for":                     {with(out(), func(m *Replacement) { m.HandedOver, m.Sure, m.Ended = true, true, true }), "", "i-a in 1a is being replaced"},
-		"a gate that closed in between is waited for":     {with(out(), func(m *Replacement) { m.Open, m.Closed = false, closed("main: b is unknown") }), "", "main: b is unknown"},
-		"another one that breaks needs it back":           {with(out(), func(m *Replacement) { m.Open, m.OtherBroken = false, "1b: no" }), Release, ""},
-		"and so do clients whom nobody else serves":       {with(out(), func(m *Replacement) { m.Balancers[0].Others = 0 }), Release, ""},
-		"unless it is unhealthy itself":                   {with(out(), func(m *Replacement) { m.Balancers[0].Others, m.Unhealthy = 0, true }), TransferLeadership, ""},
-		"downtime that is allowed goes on":                {with(out(), func(m *Replacement) { m.Balancers[0].Others, m.Downtime = 0, true }), TransferLeadership, ""},
-		"downtime that is allowed no more ends":           {with(out(), func(m *Replacement) { m.Balancers[0].Others, m.Downtime, m.Open = 0, true, false }), Release, ""},
-		"a snapshot that grew old on the way is renewed":  {with(out(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", From: "b"} }), TakeBackup, ""},
-		"and waited for before the instance goes":         {with(out(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", Pending: "5%"} }), "", "5%"},
+		"then the gate is asked again":                    {with(out(), func(m *Replacement) { m.TransferAttempted = true }), RecheckGate, ""},
+		"and only then it ends":                           {with(out(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked = true, true }), Terminate, ""},
+		"unless leadership came back":                     {with(out(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked, m.HostsLeader = true, true, true }), "", "returned to instance i-a"},
+		"which an only control-plane node always has": {with(out(), func(m *Replacement) {
+			m.TransferAttempted, m.GateRechecked, m.HostsLeader, m.Downtime = true, true, true, true
+		}), Terminate, ""},
+		"its successor is waited for":                    {with(out(), func(m *Replacement) { m.TransferAttempted, m.GateRechecked, m.Terminated = true, true, true }), "", "i-a in 1a is being replaced"},
+		"a gate that closed in between is waited for":    {with(out(), func(m *Replacement) { m.GateOpen, m.GateReason = false, closed("main: b is unknown") }), "", "main: b is unknown"},
+		"another one that breaks needs it back":          {with(out(), func(m *Replacement) { m.GateOpen, m.OtherNodeFault = false, "1b: no" }), Release, ""},
+		"and so do clients whom nobody else serves":      {with(out(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones = 0 }), Release, ""},
+		"unless it is unhealthy itself":                  {with(out(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Unhealthy = 0, true }), TransferLeadership, ""},
+		"downtime that is allowed goes on":               {with(out(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Downtime = 0, true }), TransferLeadership, ""},
+		"downtime that is allowed no more ends":          {with(out(), func(m *Replacement) { m.Balancers[0].HealthyInOtherZones, m.Downtime, m.GateOpen = 0, true, false }), Release, ""},
+		"a snapshot that grew old on the way is renewed": {with(out(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", SourceMember: "b"} }), TakeBackup, ""},
+		"and waited for before the instance goes":        {with(out(), func(m *Replacement) { m.Backups[0] = Backup{Etcd: "main", Pending: "5%"} }), "", "5%"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.master.Next()

@@ -16,14 +16,14 @@ type Operation struct{ *scope.Scope }
 // Run performs the etcd maintenance that is due, and adds the state of etcd to the report. It does nothing unless the repair
 // operation has observed the control plane.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
-	before := o.ControlPlane.Seen()
+	before := o.ControlPlane.InitialStatus()
 	if before == nil {
 		return false
 	}
 	done, alarms := o.ControlPlane.Maintain(ctx)
 	report.Maintenance = done
 	report.Repairs = append(report.Repairs, alarms...)
-	report.Status = o.ControlPlane.Seen()
+	report.Status = o.ControlPlane.InitialStatus()
 	report.Etcd = before.Quorum()
 	return false
 }

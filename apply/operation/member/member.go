@@ -81,7 +81,7 @@ func (o Operation) checkRunningEtcdManagers(ctx context.Context, leaving topolog
 				return err
 			}
 			if running[m.ID].Version == "" {
-				return condition.Wait(resource.NotShown("instance " + m.ID))
+				return condition.Wait(resource.NotVisibleYet("instance " + m.ID))
 			}
 			files, err := o.Resources.BootFiles.Read(ctx, group.Name, running[m.ID].Version)
 			if err != nil {
@@ -172,14 +172,14 @@ func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGro
 // replaced. instance is empty for a call on its group.
 func (o Operation) withStalePermits(ctx context.Context, instance string) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
-		return o.ControlPlane.PermitStale(ctx, instance)
+		return o.ControlPlane.PermitStaleTermination(ctx, instance)
 	})
 }
 
 // Run cleans up after replaced members: it disarms their etcd alarms, and terminates instances that AWS could not terminate
 // earlier.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
-	status := o.ControlPlane.Seen()
+	status := o.ControlPlane.InitialStatus()
 	if len(o.RetiredVolumes) == 0 || status == nil {
 		return false
 	}

@@ -27,7 +27,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	o.ObserveHealth(ctx)
 	report.Repairs = append(o.PrepareGroups(ctx), o.repairGroups(ctx)...)
 	report.Halted = o.ControlPlane.Halted()
-	report.Superseded = !o.Proceeds() && len(o.Proposed.EndedHalts) > 0
+	report.Superseded = !o.AppliesPlan() && len(o.Proposed.EndedHalts) > 0
 	return false
 }
 
@@ -43,12 +43,12 @@ func (o Operation) repairGroups(ctx context.Context) []controlplane.Repair {
 	if err != nil {
 		return nil // a later operation makes the same observation, and reports the error
 	}
-	status := o.ControlPlane.Seen()
+	status := o.ControlPlane.InitialStatus()
 	if status.ReadOnly() {
 		return repairs // no worker can join, be drained or be uncordoned
 	}
 	repairs = append(repairs, o.ControlPlane.ApplyRepairs(ctx, o.DecideWorkerRepairs(ctx, status.Ready()), o.repairWorkers)...)
-	if o.Proceeds() && !o.ControlPlane.Halted() {
+	if o.AppliesPlan() && !o.ControlPlane.Halted() {
 		repairs = append(repairs, controlplane.ReportReleaseError(o.Nodes.TaintStale(ctx))...)
 	}
 	return repairs
@@ -85,7 +85,7 @@ func (o Operation) DecideWorkerRepairs(ctx context.Context, controlPlaneReady bo
 			facts, err := o.gatherGroupFacts(ctx, have, group, nodes, controlPlaneReady)
 			decision := controlplane.UndecidedRepair(group, err)
 			if err == nil {
-				decision = o.ControlPlane.RequireImage(ctx, controlplane.RepairDecision{Group: group, Facts: facts.Group, Advice: facts.Judge()})
+				decision = o.ControlPlane.RequireImage(ctx, controlplane.RepairDecision{Group: group, Facts: facts.Group, Advice: facts.NextAction()})
 			}
 			if decision.Advice.Verb == repair.Terminate && o.Paused.Code != "" {
 				decision.Advice.Verb = repair.Wait
@@ -103,7 +103,7 @@ func (o Operation) DecideWorkerRepairs(ctx context.Context, controlPlaneReady bo
 func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, controlPlaneReady bool) (repair.Workers, error) {
 	pinned, _ := have.(topology.AutoScalingGroup)
 	limit := o.Rolling[group.Ref()].RecoveryLimit()
-	facts := repair.Workers{Judged: controlPlaneReady, LeftToOwner: o.Rolling[group.Ref()].SurgeOnly, Needed: o.MinSize(group)}
+	facts := repair.Workers{ControlPlaneHealthy: controlPlaneReady, KeepsOldInstances: o.Rolling[group.Ref()].SurgeOnly, Needed: o.MinSize(group)}
 	expectNode := len(nodes) > 0 && group.Role != topology.Bastion
 	for _, m := range o.Instances {
 		if m.Group == group.Ref() && !m.IsInWarmPool() || m.Detached == group.Ref() {
@@ -114,7 +114,7 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 	marks := o.Marks[group.Ref()]
 	healthy := o.CountInService(group.Ref()) >= facts.Needed && !slices.ContainsFunc(facts.Instances, func(m repair.Worker) bool { return !m.Joined })
 	if healthy && len(marks) == 0 {
-		facts.Group = repair.Group{Ref: group.Ref(), Limit: limit}
+		facts.Group = repair.Group{Ref: group.Ref(), ReadyWithin: limit}
 		return facts, nil
 	}
 	live, err := o.Resources.Groups.Group(ctx, group.Name)
@@ -125,11 +125,11 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 	facts.Needed = max(facts.Needed, facts.Desired)
 	for i, m := range facts.Instances {
 		if facts.IsOverdue(m) {
-			others, err := o.ControlPlane.WorkerWitnesses(ctx, group, m.ID)
+			others, err := o.ControlPlane.WorkerHealthChecks(ctx, group, m.ID)
 			if err != nil {
 				return facts, err // a load balancer that could not be read might report the instance as healthy
 			}
-			facts.Instances[i].Witnesses = append(m.Witnesses, others...)
+			facts.Instances[i].HealthChecks = append(m.HealthChecks, others...)
 		}
 	}
 	if len(live.Instances) < facts.Desired {
@@ -144,12 +144,12 @@ func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource,
 func newWorkerFacts(m topology.Instance, group, pinned topology.AutoScalingGroup, node kube.Node, hasNode, expectNode bool, limit time.Duration) repair.Worker {
 	w := repair.Worker{
 		ID: m.ID, Launched: m.Launched, New: m.Template == pinned.Template, Detached: m.Detached == group.Ref(), Leaving: m.IsGone(), Draining: !node.Draining.IsZero(),
-		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), Why: "is " + m.State + " and " + m.Lifecycle,
+		Ready: m.InService(), Joined: !strings.HasPrefix(m.Lifecycle, "Pending"), NotReadyReason: "is " + m.State + " and " + m.Lifecycle,
 	}
 	if node.Ready {
-		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Healthy, Why: "its node is ready"}}
+		w.HealthChecks = []repair.HealthCheck{{Name: "node", Result: repair.Healthy, Reason: "its node is ready"}}
 	} else if expectNode {
-		w.Witnesses = []repair.Witness{{Name: "node", Says: repair.Unhealthy}}
+		w.HealthChecks = []repair.HealthCheck{{Name: "node", Result: repair.Unhealthy}}
 	}
 	if !expectNode || !m.InService() {
 		return w
@@ -160,9 +160,9 @@ func newWorkerFacts(m topology.Instance, group, pinned topology.AutoScalingGroup
 	w.Joined = hasNode && (node.Ready || !failedEarly)
 	switch {
 	case !hasNode:
-		w.Why = "has no node in Kubernetes"
+		w.NotReadyReason = "has no node in Kubernetes"
 	case !node.Ready:
-		w.Why = "has a node that is not ready: " + node.Reason
+		w.NotReadyReason = "has a node that is not ready: " + node.Reason
 	}
 	return w
 }

@@ -63,7 +63,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 		phase = s.startControlPlane
 	}
 	switch {
-	case !o.Proceeds():
+	case !o.AppliesPlan():
 	case s.Phase == restore.Restoring: // new instances get the templates of the commit, and a lost VPC is created again
 		report.Outcomes = o.RunSteps(ctx, o.Steps)
 	case s.Phase == restore.Queued && !s.resolveSubnets():
@@ -71,7 +71,7 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	}
 	out := o.Runner.RunOne(ctx, restore.Ref(o.Config.Cluster), diff.Replace, phase)
 	if out.State == step.Done {
-		report.Settling = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
+		report.NotReady = []condition.Condition{out.Reason} // only the next plan shows which workers are to be replaced
 	}
 	o.Progress(out)
 	report.Outcomes = slices.Insert(report.Outcomes, 0, out)
@@ -271,7 +271,7 @@ func (s *restorer) confirmRetired(ctx context.Context) error {
 // so it does not wait for the snapshot, and ignores errors after a while.
 func (s *restorer) snapshotVolume(ctx context.Context, v topology.Volume, id string) error {
 	taken, err := s.Resources.Snapshots.Backups(ctx, map[string]string{id: v.EtcdCluster})
-	if err == nil && (len(taken) == 0 || taken[0].Begun.Before(s.Started)) {
+	if err == nil && (len(taken) == 0 || taken[0].Started.Before(s.Started)) {
 		err = s.Resources.Snapshots.BackUp(ctx, controlplane.Member{Etcd: v.EtcdCluster, Name: v.Member, Volume: v.Ref()}, controlplane.Volume{ID: id, Tags: v.Tags})
 	}
 	if s.Now().Sub(s.Started) > 2*deadZoneWait {

@@ -19,7 +19,7 @@ import (
 // size, attaches load balancers, and pins an empty group to its new launch template. ready is true if the steps that prepare
 // the group's network, template and files are done. complete is true if nothing of the change is left.
 func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out *step.Outcome) (complete bool, err error) {
-	if !o.Proceeds() {
+	if !o.AppliesPlan() {
 		return false, nil
 	}
 	c := s.Change
@@ -38,7 +38,7 @@ func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out 
 	if ready {
 		next = disruption.AttachBalancers(next, want)
 	}
-	if o.ControlPlane.MayRoll() != nil && want.Role != topology.ControlPlane {
+	if o.ControlPlane.CheckRolloutAllowed() != nil && want.Role != topology.ControlPlane {
 		next = withNonDisruptiveSettings(next, want, c)
 	}
 	partial := c.Partial(next)
@@ -72,11 +72,11 @@ func (o *Operation) needsTemplateNow(ctx context.Context, c diff.Change) bool {
 		group, _ := other.Want.(topology.AutoScalingGroup)
 		return group.Role == topology.ControlPlane && other.Effect == diff.Roll
 	})
-	halted := o.ControlPlane.ReadMarks(c.Ref, o.Marks[c.Ref]).Halt.Set()
+	halted := o.ControlPlane.ReadMarks(c.Ref, o.Marks[c.Ref]).Halt.IsSet()
 	if !c.OldTemplateCannotJoin() || controlPlaneRolls || halted {
 		return false
 	}
-	status, err := o.ControlPlane.Check(ctx)
+	status, err := o.ControlPlane.ObserveNow(ctx)
 	return err == nil && status.CheckWorkersMayRoll(o.Now()) == nil // until the control plane is ready, its last node may still roll back
 }
 
@@ -119,7 +119,7 @@ func (o *Operation) canUpdateEmptyGroup(ctx context.Context, c diff.Change) (boo
 	if !c.ChangesTemplateVersion() {
 		return c.Effect == diff.InPlace, nil
 	}
-	mayRoll := o.ControlPlane.MayRoll() == nil
+	mayRoll := o.ControlPlane.CheckRolloutAllowed() == nil
 	if !mayRoll || disruption.ChangesKubernetesVersion(c) || slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion) {
 		return false, nil
 	}

@@ -39,11 +39,11 @@ func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.
 // permitControlPlaneGroupDeletion issues a permit once every desired control-plane node is ready. By then no etcd member is
 // left on the group that is deleted.
 func (o *Operation) permitControlPlaneGroupDeletion(ctx context.Context) (*disruption.Permit, error) {
-	status, err := o.ControlPlane.Check(ctx)
+	status, err := o.ControlPlane.ObserveNow(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if missing := status.Recovering(o.Now()); len(missing) > 0 {
+	if missing := status.NotReadyConditions(o.Now()); len(missing) > 0 {
 		return nil, condition.Wait(missing[0])
 	}
 	return o.Config.CheckPause.Issue(ctx, disruption.Teardown, disruption.Start, time.Now())

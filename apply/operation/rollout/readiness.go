@@ -22,10 +22,10 @@ func (o *Operation) pendingInstances(ctx context.Context) []condition.Condition 
 		return []condition.Condition{step.ReasonOf(err)}
 	}
 	var reasons []condition.Condition
-	if err := errors.Join(o.ControlPlane.FinishReplacements(ctx, status), o.ControlPlane.ReleaseAllBut(ctx, status, topology.Ref{})); err != nil {
+	if err := errors.Join(o.ControlPlane.FinishReplacements(ctx, status), o.ControlPlane.ReturnToServiceExcept(ctx, status, topology.Ref{})); err != nil {
 		reasons = append(reasons, step.ReasonOf(err))
 	}
-	return slices.Concat(reasons, status.Recovering(o.Now()), o.findShortGroups())
+	return slices.Concat(reasons, status.NotReadyConditions(o.Now()), o.findShortGroups())
 }
 
 // findShortGroups returns a condition for each worker group with fewer instances in service than its desired minimum. It uses
@@ -82,7 +82,7 @@ func (o *Operation) deletedWorkerGroup(c diff.Change) (topology.Ref, bool) {
 // checked because a rollout of workers that keeps their template leaves no mark.
 func (o *Operation) rolloutStarted(ctx context.Context) bool {
 	for _, tags := range o.Marks {
-		if len(repair.ParseMarks(tags).Old) > 0 {
+		if len(repair.ParseMarks(tags).TagKeys) > 0 {
 			return true
 		}
 	}
@@ -96,17 +96,17 @@ func (o *Operation) rolloutStarted(ctx context.Context) bool {
 // finishValidation adds the cluster's health to the report, and marks the rollout as complete if nothing is left to do or wait
 // for.
 func (o *Operation) finishValidation(ctx context.Context, report *step.Report) {
-	applied := o.Proceeds() && o.Plan.Empty()
+	applied := o.AppliesPlan() && o.Plan.Empty()
 	if applied && !report.Halted {
 		isReported := func(c condition.Condition) bool {
-			return c.Code == condition.GroupShort && slices.ContainsFunc(report.Settling, c.Same)
+			return c.Code == condition.GroupShort && slices.ContainsFunc(report.NotReady, c.HasSameCodeAndSubject)
 		}
-		report.Settling = append(report.Settling, slices.DeleteFunc(o.Health.Waits(), isReported)...)
+		report.NotReady = append(report.NotReady, slices.DeleteFunc(o.Health.WaitReasons(), isReported)...)
 	}
-	removalHalted := slices.ContainsFunc(report.Waits(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
-	report.Halted = report.Halted || removalHalted || report.Why().Code == condition.HealthRegressed
-	if applied && o.Plan.UpgradeStep.Last() && report.State() == step.Done {
-		report.Settling = o.Health.FinishRollout(ctx)
+	removalHalted := slices.ContainsFunc(report.WaitReasons(), func(c condition.Condition) bool { return c.Code == condition.RemovalHalted })
+	report.Halted = report.Halted || removalHalted || report.MainCondition().Code == condition.HealthRegressed
+	if applied && o.Plan.UpgradeStep.IsLast() && report.State() == step.Done {
+		report.NotReady = o.Health.FinishRollout(ctx)
 	}
 	report.Health = o.Health.Summarize()
 }

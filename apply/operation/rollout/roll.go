@@ -40,16 +40,16 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 		}
 		return err
 	}
-	if err := o.ControlPlane.ReleaseAllBut(ctx, status, topology.Ref{}); err != nil {
+	if err := o.ControlPlane.ReturnToServiceExcept(ctx, status, topology.Ref{}); err != nil {
 		return err
 	}
 	if err := status.CheckWorkersMayRoll(o.Now()); err != nil {
 		return err
 	}
-	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.MayRoll() == nil {
+	if paused := o.CheckPause(ctx, disruption.Start); paused != nil && o.ControlPlane.CheckRolloutAllowed() == nil {
 		return cmp.Or(o.rollWorkers(ctx, group, out), paused) // only drains in progress continue
 	}
-	if unhealthy := o.checkMayPin(s.Change); unhealthy != nil && o.ControlPlane.MayRoll() == nil {
+	if unhealthy := o.checkMayPin(s.Change); unhealthy != nil && o.ControlPlane.CheckRolloutAllowed() == nil {
 		return cmp.Or(o.rollWorkers(ctx, group, out), unhealthy) // only drains in progress continue
 	}
 	if err := o.ControlPlane.BeginGroupRollout(ctx, group); err != nil {
@@ -68,7 +68,7 @@ func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outco
 // checkMayPin returns a [*condition.WaitError] until at least one instance of the group may be replaced. The group keeps its
 // old template until then, so that an earlier failure is not blamed on the new template and does not roll it back.
 func (o *Operation) checkMayPin(c diff.Change) (wait error) {
-	if !c.ChangesTemplateVersion() || repair.ParseMarks(o.Marks[c.Ref]).From.Set() || len(c.Surplus()) > 0 {
+	if !c.ChangesTemplateVersion() || repair.ParseMarks(o.Marks[c.Ref]).RolledFrom.IsSet() || len(c.Surplus()) > 0 {
 		return nil
 	}
 	for _, m := range c.Old {
@@ -83,10 +83,10 @@ func (o *Operation) checkMayPin(c diff.Change) (wait error) {
 // steps does not ensure this: the plan has no step for the last control-plane node once its old instance is gone, but its
 // replacement may still fail and roll back.
 func (o *Operation) checkWorkersMayBeRemoved(ctx context.Context) error {
-	if err := o.ControlPlane.MayRoll(); err != nil {
+	if err := o.ControlPlane.CheckRolloutAllowed(); err != nil {
 		return err
 	}
-	status, err := o.ControlPlane.Check(ctx)
+	status, err := o.ControlPlane.ObserveNow(ctx)
 	if err != nil {
 		return err
 	}

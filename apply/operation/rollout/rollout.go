@@ -45,7 +45,7 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 		waits := o.pendingInstances(ctx)
 		// A paused plan that has not started does not wait for instances. Waiting would keep the lease from an operator.
 		if done || o.rolloutStarted(ctx) {
-			report.Settling = waits
+			report.NotReady = waits
 		}
 	}
 	if ctx.Err() == nil {

@@ -41,7 +41,7 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 	switch {
 	case !slices.ContainsFunc(topology.ControlPlaneGroups(o.Have), isAtZero):
 		o.repairControlPlane(ctx, report)
-	case o.Proceeds() && !slices.ContainsFunc(topology.ControlPlaneGroups(o.Want), isAtZero):
+	case o.AppliesPlan() && !slices.ContainsFunc(topology.ControlPlaneGroups(o.Want), isAtZero):
 		o.ObserveHealth(ctx) // a starting cluster is validated like a new one
 	}
 	if !o.Proposed.Plan.Empty() {
@@ -61,7 +61,7 @@ func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report)
 	o.ControlPlane.Plan = diff.Plan{} // repair only, and roll no instance
 	if repairs, err := o.ControlPlane.Repair(ctx); err == nil {
 		report.Repairs = append(report.Repairs, repairs...)
-		report.Status = o.ControlPlane.Seen()
+		report.Status = o.ControlPlane.InitialStatus()
 		report.Etcd = report.Status.Quorum()
 	}
 }
@@ -71,7 +71,7 @@ func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report)
 func (o *Operation) checkAllowed(ctx context.Context) error {
 	groups := topology.ControlPlaneGroups(o.Want)
 	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !o.Rolling[g.Ref()].AllowDowntime }
-	if !o.Proceeds() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
+	if !o.AppliesPlan() || len(groups) == 0 || slices.ContainsFunc(groups, mustKeepRunning) {
 		return errors.New("a cluster stops only if all its control-plane groups are to be at zero, with quorate.dev/allow-downtime")
 	}
 	if err := o.CheckPause(ctx, disruption.Start); err != nil || !o.hasRunningControlPlane() {

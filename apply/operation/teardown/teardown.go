@@ -23,7 +23,7 @@ import (
 type Operation struct{ *scope.Scope }
 
 // Handles reports true for every change if the plan deletes the cluster and may proceed.
-func (o Operation) Handles(diff.Change) bool { return o.Plan.IsTeardown() && o.Proceeds() }
+func (o Operation) Handles(diff.Change) bool { return o.Plan.IsTeardown() && o.AppliesPlan() }
 
 // Run applies a plan that deletes the cluster. It is exclusive in that case, and otherwise does nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
@@ -32,10 +32,10 @@ func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool
 	}
 	report.Outcomes = append(o.RunSteps(ctx, order.Steps(o.Plan, nil)), o.terminateOrphanedInstances(ctx)...)
 	if report.State() == step.Done && len(o.Plan.Instances) > 0 {
-		report.Settling = []condition.Condition{describeRemainingInstances(o.Plan.Instances)}
+		report.NotReady = []condition.Condition{describeRemainingInstances(o.Plan.Instances)}
 	}
 	if stale := o.StaleRead(); stale.Code != "" {
-		report.Settling = append(report.Settling, stale)
+		report.NotReady = append(report.NotReady, stale)
 	}
 	return true
 }

@@ -1,4 +1,4 @@
-{{- /* What values.schema.json cannot say. */}}
+{{- /* Validates the rules that values.schema.json cannot express. */}}
 {{- define "quorate.check" -}}
 {{- if .Values.repositories }}
 {{- if or .Values.credentials.secret .Values.host.kind .Values.host.url .Values.host.app.id }}{{ fail "with repositories, write credentials and host under each of them" }}{{ end }}

@@ -1,4 +1,4 @@
-{{- /* The flags that name the only repository, and how its host is spoken to. */}}
+{{- /* The flags for a single repository and its Git host. */}}
 {{- define "quorate.repository" -}}
 {{- $keys := .Values.credentials.keys }}
 {{- $files := "/etc/quorate/credentials" }}
@@ -41,7 +41,7 @@
 {{- end }}
 {{- end }}
 
-{{- /* Where the credentials of one of several repositories are. */}}
+{{- /* The mount path of the credentials for one entry of repositories. */}}
 {{- define "quorate.folder" -}}
 /etc/quorate/repositories/{{ .name }}
 {{- end }}

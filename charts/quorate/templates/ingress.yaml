@@ -1,6 +1,6 @@
 {{- with .Values.webhook.ingress }}
 {{- if .enabled }}
-# For the webhooks alone: the pages are for users whom a proxy authenticates.
+# Exposes only the webhook endpoint. The web UI needs authentication, and is not exposed here.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

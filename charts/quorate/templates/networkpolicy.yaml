@@ -13,7 +13,7 @@ spec:
     - ports: [{port: web}]
       from: {{- if .Values.networkPolicy.webFrom }}{{- toYaml .Values.networkPolicy.webFrom | nindent 8 }}{{ else }}
         - podSelector: {}{{ end }}
-        - podSelector: {matchLabels: {{ $selector }}} # who stands by asks the leader
+        - podSelector: {matchLabels: {{ $selector }}} # standby replicas forward requests to the leader
     {{- if .Values.webhook.enabled }}
     - ports: [{port: webhook}]
       {{- with .Values.networkPolicy.webhookFrom }}
@@ -25,7 +25,7 @@ spec:
     - ports: [{port: web}{{ if .Values.webhook.enabled }}, {port: webhook}{{ end }}]
       to: [{podSelector: {matchLabels: {{ $selector }}}}]
     - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
-    # The agent of EKS Pod Identity, which hands a pod only the credentials of its own service account.
+    # The EKS Pod Identity agent, which gives a pod only the credentials of its own service account.
     - ports: [{port: 80, protocol: TCP}]
       to: [{ipBlock: {cidr: 169.254.170.23/32}}, {ipBlock: {cidr: "fd00:ec2::23/128"}}]
     {{- /* A rule without ports would open all of them. */}}
@@ -35,7 +35,7 @@ spec:
         - {port: {{ . }}, protocol: TCP}
         {{- end }}
       to:
-        # Anywhere, except to the node's own credentials.
+        # Anywhere, except the instance metadata service, which has the node's credentials.
         - ipBlock: {cidr: 0.0.0.0/0, except: [169.254.169.254/32]}
         - ipBlock: {cidr: "::/0", except: ["fd00:ec2::254/128"]}
     {{- end }}

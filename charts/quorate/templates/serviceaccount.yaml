@@ -7,6 +7,6 @@ metadata:
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
-# The service asks nothing of the cluster that it runs in.
+# Quorate does not use the API of the cluster that it runs in.
 automountServiceAccountToken: false
 {{- end }}

@@ -5,7 +5,7 @@ metadata:
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
   selector: {{- include "quorate.selector" . | nindent 4 }}
-  # An operator must be able to ask the pod why it is not ready.
+  # Keep unready pods reachable, so that an operator can find out why they are not ready.
   publishNotReadyAddresses: true
   ports:
     - {name: web, port: {{ .Values.web.port }}, targetPort: web}

@@ -6,7 +6,7 @@ metadata:
   name: {{ include "quorate.name" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
-  # One leads, and the others stand by, each with a volume of its own.
+  # One replica is the leader, and the others are on standby. Each has its own volume.
   replicas: {{ if .Values.planOnly }}1{{ else }}{{ .Values.replicas }}{{ end }}
   serviceName: {{ include "quorate.name" . }}
   podManagementPolicy: Parallel
@@ -21,7 +21,7 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: quorate
         {{- if .Values.repositories }}
-        # The list is read at the start, so another list is another pod.
+        # The list is only read at startup, so a change must restart the pods.
         checksum/repositories: {{ include "quorate.repositories" . | sha256sum }}
         {{- end }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
@@ -149,10 +149,10 @@ spec:
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {{ include "quorate.selector" . | fromYaml | toJson }}}}
       volumes:
-        # The scratch directories of kops. The sandbox bounds them: a sizeLimit would evict the pod instead.
+        # The scratch directories of kops. The sandbox limits their size. A sizeLimit would evict the pod instead.
         - name: tmp
           emptyDir: {}
-        # Secrets are mounted whole, not key by key, so that rotated ones arrive.
+        # Secrets are mounted whole, not key by key, so that rotated values reach the pod.
         {{- with .Values.credentials.secret }}
         - name: credentials
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}

@@ -1,3 +1,4 @@
-// Package systemd answers: does systemd take the unit, and does the unit give quorate the right arguments and no more
-// rights than it needs? It holds tests only.
+// Package systemd tests Quorate's systemd unit.
+//
+// The tests check that systemd accepts the unit, and that it gives quorate the right arguments and no more privileges than needed.
 package systemd

@@ -1,4 +1,4 @@
-// Command firing answers: which alerts does Prometheus raise on what /metrics said?
+// Command firing prints the alerts that Prometheus would fire for a recording of /metrics.
 //
 //	firing RULES [DASHBOARD…] <RECORDING
 //

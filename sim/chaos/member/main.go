@@ -1,7 +1,7 @@
-// Command member answers: which program runs as an etcd member on a simulated node?
+// Command member runs an etcd member for a simulated node.
 //
-// Any program that simulates nodes can run as one of their members. This one can do nothing else, and so starts in a
-// third of the time.
+// Any program that simulates nodes can also run as one of their members. This one does nothing else, so it starts in a third
+// of the time.
 package main
 
 import (

@@ -1,9 +1,8 @@
-// Command mutate answers: would the chaos suite notice if a rule were missing?
+// Command mutate checks that the tests fail when a safety rule is disabled.
 //
-// It builds the suite once, with a switch at every rule (go test -overlay; the source stays as it is). For each rule it
-// plays the smallest scene in which that rule decides: first with all rules, which has to end well, and then without
-// this one. A rule that can go unnoticed is an error. Run it from the root of the repository. Start with the list in
-// mutants.go.
+// It builds the chaos suite once, with a switch at every rule. It uses go test -overlay, so the source is not modified. For
+// each rule it runs the smallest scenario that depends on the rule: first with all rules, which must succeed, and then
+// without that rule, which must fail. Run it from the root of the repository. Start with the list in mutants.go.
 package main
 
 import (

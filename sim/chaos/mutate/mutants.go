@@ -56,7 +56,7 @@ func ofRolls() []mutant {
 			{"internal/awsapi/permit.go", "\tif class == Harmless {\n", "\tif MISSING || class == Harmless {\n"},
 		}},
 		{"a second look just before the termination", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
-			{"apply/controlplane/moves.go", "\t\tp.facts.Sure = true\n", "\t\tp.facts.Sure = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
+			{"apply/controlplane/moves.go", "\t\tp.facts.GateRechecked = true\n", "\t\tp.facts.GateRechecked = true\n\t\tif MISSING {\n\t\t\treturn nil\n\t\t}\n"},
 		}},
 		{"the gate is asked", scene("a zone fails after the first check of a control-plane node that goes, and before the last"), []edit{
 			{"apply/controlplane/replace.go", "\tverdict := s.CheckRemoval(p.group.Ref())\n", "\tverdict := s.CheckRemoval(p.group.Ref())\n\tif MISSING {\n\t\tverdict = quorum.Verdict{Answer: quorum.Proceed}\n\t}\n"},
@@ -73,8 +73,8 @@ func ofRolls() []mutant {
 			{"apply/controlplane/rollout/next.go", "case r.Node.isDrainable() && !r.Node.Drained:", "case r.Node.isDrainable() && !r.Node.Drained && !MISSING:"},
 		}},
 		{"leadership is handed over", scene("a roll on a good day"), []edit{
-			{"apply/controlplane/rollout/next.go", "case !r.HandedOver:", "case !r.HandedOver && !MISSING:"},
-			{"apply/controlplane/rollout/next.go", "case r.Leads && !r.Downtime:", "case r.Leads && !r.Downtime && !MISSING:"},
+			{"apply/controlplane/rollout/next.go", "case !r.TransferAttempted:", "case !r.TransferAttempted && !MISSING:"},
+			{"apply/controlplane/rollout/next.go", "case r.HostsLeader && !r.Downtime:", "case r.HostsLeader && !r.Downtime && !MISSING:"},
 		}},
 		// One zone at a time.
 		{"another zone has recovered", scene("a commit is taken back"), []edit{
@@ -108,7 +108,7 @@ func ofPermits() []mutant {
 			{"apply/controlplane/permit.go", "count > 1 && group.Desired >= count {", "count > 1 && group.Desired >= count && !MISSING {"},
 		}},
 		{"control-plane settings wait for the gate", test("sync/reconcile", "^TestProcessesAreNotResumed"), []edit{
-			{"apply/controlplane/permit.go", "\ts, err := r.Check(ctx)\n", "\tif MISSING {\n\t\treturn r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := r.Check(ctx)\n"},
+			{"apply/controlplane/permit.go", "\ts, err := r.ObserveNow(ctx)\n", "\tif MISSING {\n\t\treturn r.CheckPause.Issue(ctx, disruption.QuorumGate, disruption.Start, time.Now())\n\t}\n\ts, err := r.ObserveNow(ctx)\n"},
 		}},
 		{"a pause stops the next disruption", test("sync/reconcile", "^TestAPauseDuringAReconcile"), []edit{
 			{"apply/disruption/permit.go", "\tif phase == Finish {", "\tif phase == Finish || MISSING {"},
@@ -130,11 +130,11 @@ func ofBeliefs() []mutant {
 			{"sync/reconcile/identity/check.go", "known.Account != observed.Account:", "known.Account != observed.Account && !MISSING:"},
 		}},
 		{"no worker is ended on one word", test("sync/reconcile", "^TestANewWorkerIsEndedOnTheWordOfTwoAndAgainstNone$/^Kubernetes_alone$"), []edit{
-			{"apply/controlplane/repair/workers.go", "w.IsOverdue(m) && IsConfirmedBroken(m.Witnesses)", "w.IsOverdue(m) && (MISSING || IsConfirmedBroken(m.Witnesses))"},
+			{"apply/controlplane/repair/workers.go", "w.IsOverdue(m) && IsConfirmedBroken(m.HealthChecks)", "w.IsOverdue(m) && (MISSING || IsConfirmedBroken(m.HealthChecks))"},
 		}},
 		{"nobody is ended on one word", scene("only the service cannot reach"), []edit{
-			{"apply/controlplane/repair/witness.go", "return w.Says == Healthy })", "return w.Says == Healthy && !MISSING })"},
-			{"apply/controlplane/repair/witness.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
+			{"apply/controlplane/repair/healthcheck.go", "return w.Result == Healthy })", "return w.Result == Healthy && !MISSING })"},
+			{"apply/controlplane/repair/healthcheck.go", "\treturn against > 1\n", "\treturn against > 1 || MISSING && against > 0\n"},
 		}},
 		// A change that ends instances is a roll.
 		{"fewer workers is a roll", scene("a group is to have fewer workers"), []edit{
@@ -147,17 +147,17 @@ func ofTheService() []mutant {
 	return []mutant{
 		// One hand on a cluster.
 		{"whoever was stopped does nothing more", day("stopped"), []edit{
-			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Under != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Under != nil {"},
-			{"sync/reconcile/lease/lease.go", "func (l *Lease) Until() time.Time {\n", "func (l *Lease) Until() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
+			{"sync/reconcile/lease/lease.go", "operation string) error {\n\tif l.claim.Parent != nil {", "operation string) error {\n\tif MISSING {\n\t\treturn nil\n\t}\n\tif l.claim.Parent != nil {"},
+			{"sync/reconcile/lease/lease.go", "func (l *Lease) Deadline() time.Time {\n", "func (l *Lease) Deadline() time.Time {\n\tif MISSING {\n\t\treturn time.Now().Add(time.Hour)\n\t}\n"},
 		}},
 		{"a request that was begun before a stop is not finished", test("internal/awsapi", "^TestAProcessThatIsStopped"), []edit{
 			{"internal/awsapi/deadline.go", "return bounded &&", "return bounded && !MISSING &&"},
 		}},
 		{"a lease that is renewed is not taken", day("two"), []edit{
-			{"sync/reconcile/lease/lease.go", "case current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
+			{"sync/reconcile/lease/lease.go", "case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)", "case MISSING, current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince)"},
 		}},
 		{"an older commit never undoes a newer one", script("a-forgotten-service-undoes-nothing"), []edit{
-			{"sync/lease.go", "\tnewer, err := r.git.Overtaken(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.Overtaken("},
+			{"sync/lease.go", "\tnewer, err := r.git.IsSupersededBy(", "\tif MISSING {\n\t\treturn nil\n\t}\n\tnewer, err := r.git.IsSupersededBy("},
 		}},
 		// Rules are judged by the rules that stood before.
 		{"earlier rules still count", scene("the rules are"), []edit{

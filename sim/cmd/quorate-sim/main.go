@@ -1,7 +1,7 @@
-// Command quorate-sim answers: how does a user try Quorate without an AWS account?
+// Command quorate-sim lets users try Quorate without an AWS account.
 //
-// It has the commands sim and demo, which quorate sim and quorate demo run. It is a program of its own so that quorate
-// contains no simulator and no etcd server.
+// It implements quorate sim and quorate demo. It is a separate program, so that quorate contains neither the simulator nor an
+// etcd server.
 package main
 
 import (

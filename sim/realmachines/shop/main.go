@@ -1,7 +1,7 @@
-// Command shop answers one question: does a request still reach a workload while its nodes are replaced?
+// Command shop is a sample workload that shows whether requests still succeed while nodes are replaced.
 //
 // GET /order calls the Service shop by name, so it succeeds only if CoreDNS, kube-proxy and the routes between pods work.
-// Any other path is answered at once.
+// Any other path responds immediately.
 package main
 
 import (

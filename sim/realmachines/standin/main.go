@@ -1,6 +1,6 @@
-// Command standin answers one question: what runs in place of a program that the whole-cluster tests do not need?
+// Command standin replaces the programs that the whole-cluster tests do not need.
 //
-// It waits for a signal. It is the pause container, and the container of etcd-manager while sim/etcdmanager does that job.
+// It only waits for a signal. It runs as the pause container, and as the etcd-manager container while sim/etcdmanager runs etcd.
 package main
 
 import (

@@ -120,7 +120,7 @@ func (p *Promotion) SyncBaseline(ctx context.Context) error {
 }
 
 // A decideFunc evaluates a change against one version of the rules.
-type decideFunc func(rules.Question) rules.Verdict
+type decideFunc func(rules.Request) rules.Verdict
 
 // baselineDecider returns a function that evaluates the change against the baseline. It returns nil if the baseline has reached
 // the head.
@@ -134,7 +134,7 @@ func (p *Promotion) baselineDecider(ctx context.Context, c change, risks []diff.
 	c.codeowners = &b.Owners
 	origin := p.origins.resolve(ctx, c)
 	p.origins.addTeams(ctx, &origin, earlier.EligibleApprovers(path, origin.owners, risks...))
-	return func(q rules.Question) rules.Verdict {
+	return func(q rules.Request) rules.Verdict {
 		q.Path = path
 		q.Approvals = origin.approvals
 		q.Owners = origin.owners
@@ -161,7 +161,7 @@ func (p *Promotion) preChangeDecider(c change, applied progress) (decideFunc, er
 	if err != nil || commit == "" || book.Rules.NeedsApproval(applied.Path, diff.Risks()...) {
 		return nil, err
 	}
-	return func(q rules.Question) rules.Verdict {
+	return func(q rules.Request) rules.Verdict {
 		q.Path = applied.Path
 		v := book.Rules.DecideOnPlan(q)
 		if v.Answer != rules.Proceed {
@@ -174,14 +174,14 @@ func (p *Promotion) preChangeDecider(c change, applied progress) (decideFunc, er
 // rulebookBefore finds the first commit after base that changes a path accepted by touches. It returns that commit's parent and
 // the parent's rules. The returned commit is empty if there is no such commit, or if the rules are invalid.
 func (p *Promotion) rulebookBefore(base, head string, touches func(path string) bool) (commit string, book Rulebook, err error) {
-	landings, err := p.cfg.History.Landings(base, head, touches)
+	mainline, err := p.cfg.History.MainlineCommits(base, head, touches)
 	if errors.Is(err, gitrepo.ErrTooLarge) { // a retry would fail the same way
 		return "", book, nil
 	}
-	if err != nil || len(landings) == 0 || landings[len(landings)-1].Parent == "" {
+	if err != nil || len(mainline) == 0 || mainline[len(mainline)-1].Parent == "" {
 		return "", book, err
 	}
-	commit = landings[len(landings)-1].Parent
+	commit = mainline[len(mainline)-1].Parent
 	if isAfterBase, err := p.cfg.History.IsDescendant(commit, base); err != nil || !isAfterBase {
 		return "", book, err
 	}
@@ -237,13 +237,13 @@ func (p *Promotion) replayRuleChanges(ctx context.Context, b baseline, head gitr
 		}
 	}
 	touches := func(path string) bool { return slices.Contains(files, path) }
-	// List all commits and filter them below. With a filter that matches none of them, Landings would search the whole history.
-	landings, err := p.cfg.History.Landings(b.Commit, head.Hash, func(string) bool { return true })
+	// List all commits and filter them below. With a filter that matches none of them, MainlineCommits would search the whole history.
+	mainline, err := p.cfg.History.MainlineCommits(b.Commit, head.Hash, func(string) bool { return true })
 	if err != nil && !errors.Is(err, gitrepo.ErrTooLarge) { // too many commits are treated like a rewrite
 		return b, fmt.Errorf("how the rules were changed: %w", err)
 	}
-	landings = slices.DeleteFunc(landings, func(l gitrepo.Landing) bool { return !slices.ContainsFunc(l.Paths, touches) })
-	for _, l := range slices.Backward(landings) {
+	mainline = slices.DeleteFunc(mainline, func(l gitrepo.MainlineCommit) bool { return !slices.ContainsFunc(l.Paths, touches) })
+	for _, l := range slices.Backward(mainline) {
 		book, err := p.Read(l.Hash)
 		if err != nil {
 			return b, err
@@ -276,9 +276,9 @@ func (p *Promotion) tryRuleChange(ctx context.Context, b, next baseline, head gi
 	origin := p.origins.resolve(ctx, change{base: b.Commit, head: next.Commit, touches: touches, codeowners: new("")})
 	mergedBy := p.origins.resolve(ctx, change{base: b.Commit, head: head.Hash, touches: touches, codeowners: new("")}).mergedBy
 	for _, cluster := range affected {
-		q := rules.Question{
+		q := rules.Request{
 			Now: time.Now(), Cluster: cluster, Path: b.Paths[cluster], Author: origin.author, Owners: b.manifestOwners(cluster),
-			Override: head.Trailers.Get(rules.OverrideTrailer), OverriddenBy: cmp.Or(mergedBy, head.Author), Vouched: mergedBy != "",
+			Override: head.Trailers.Get(rules.OverrideTrailer), OverriddenBy: cmp.Or(mergedBy, head.Author), OverrideVerified: mergedBy != "",
 		}
 		p.origins.addTeams(ctx, &origin, earlier.EligibleApprovers(q.Path, q.Owners, diff.Risks()...))
 		q.Approvals = origin.approvals

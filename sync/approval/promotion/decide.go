@@ -21,10 +21,10 @@ type Request struct {
 	// Risk is the highest risk in the plan. Risks lists the risks of all its changes.
 	Risk  diff.Risk
 	Risks []diff.Risk
-	// Destroys is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
-	Destroys, Resources int
-	// Ends is true if the plan deletes the cluster.
-	Ends bool
+	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
+	DestroyCount, Resources int
+	// DeletesCluster is true if the plan deletes the cluster.
+	DeletesCluster bool
 }
 
 // A Decision says whether a plan may be applied.
@@ -64,11 +64,11 @@ func (p *Promotion) Decide(ctx context.Context, r Request) Decision {
 	if err = cmp.Or(err, preChangeErr); err != nil {
 		return p.block(r.Cluster, retryVerdict(fmt.Errorf("check the earlier rules: %w", err)))
 	}
-	q := rules.Question{
+	q := rules.Request{
 		Now: time.Now(), Cluster: r.Cluster, Path: c.Path, Risk: r.Risk, Risks: r.Risks,
-		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, Unknown: origin.uncountedReason,
-		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), Vouched: origin.mergedBy != "",
-		Destroys: r.Destroys, Resources: r.Resources, Ends: r.Ends,
+		Author: origin.author, Approvals: origin.approvals, Owners: origin.owners, ApprovalsUnknown: origin.uncountedReason,
+		Override: override, OverriddenBy: cmp.Or(origin.mergedBy, head.Author), OverrideVerified: origin.mergedBy != "",
+		DestroyCount: r.DestroyCount, Resources: r.Resources, DeletesCluster: r.DeletesCluster,
 	}
 	d := Decision{Verdict: p.admitAmongShards(ctx, q, r.Digest, r.Commit, byBaseline, byPreChangeRules), PullRequest: origin.pullRequest, Approvers: origin.formatApprovers()}
 	if d.Answer == rules.Proceed && r.Risk > diff.RiskNothing && override != "" {
@@ -84,12 +84,12 @@ func retryVerdict(why error) rules.Verdict {
 
 // admit evaluates the current rules, then any earlier versions, and marks the cluster busy if all of them allow the change. It
 // does so under one lock, so that concurrent calls cannot exceed a concurrency limit.
-func (p *Promotion) admit(q rules.Question, digest, commit string, earlier ...decideFunc) rules.Verdict {
+func (p *Promotion) admit(q rules.Request, digest, commit string, earlier ...decideFunc) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	progress := p.state.Progress[q.Cluster]
-	q.Begun = progress.Busy != "" && progress.Busy == digest
-	q.Place = progress.Risk
+	q.PartlyApplied = progress.Busy != "" && progress.Busy == digest
+	q.RiskInProgress = progress.Risk
 	if q.Risk > diff.RiskNothing { // a plan without changes is not checked against any rule
 		q.Others = p.describeOtherClusters(q.Cluster)
 	}
@@ -132,15 +132,15 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 			continue
 		}
 		progress := p.state.Progress[c.Name]
-		o := rules.OtherCluster{Cluster: c.Name, Path: c.Path, Trouble: c.Trouble}
+		o := rules.OtherCluster{Cluster: c.Name, Path: c.Path, UnhealthyReason: c.ReadError}
 		if c.Digest != "" {
 			o.Busy = progress.Busy != ""
 			o.Risk = progress.Risk
-			o.Trouble = progress.Trouble
+			o.UnhealthyReason = progress.UnhealthyReason
 			o.Halted = progress.Halted && progress.Busy == c.Digest
-			o.Current = progress.Digest == c.Digest
+			o.UpToDate = progress.Digest == c.Digest
 		}
-		if o.Current && progress.Trouble == "" {
+		if o.UpToDate && progress.UnhealthyReason == "" {
 			o.Healthy = progress.Healthy
 		}
 		p.clearStaleHealth(c, &o)
@@ -160,7 +160,7 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 func (p *Promotion) DecideOrder(path string) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.book.Rules.DecideOrder(rules.Question{Now: time.Now(), Path: path, Others: p.describeOtherClusters("")})
+	return p.book.Rules.DecideOrder(rules.Request{Now: time.Now(), Path: path, Others: p.describeOtherClusters("")})
 }
 
 // IsSettled reports whether a cluster has applied its manifests at the head and has been healthy with them. It is also true for a

@@ -5,7 +5,7 @@ func (p *Promotion) LastChange(cluster, head string) string {
 	p.mu.Lock()
 	c := p.findCluster(cluster)
 	p.mu.Unlock()
-	commits, err := p.cfg.History.Landings("", head, c.HasFile)
+	commits, err := p.cfg.History.MainlineCommits("", head, c.HasFile)
 	if err != nil || len(commits) == 0 {
 		return head
 	}

@@ -20,7 +20,7 @@ import (
 // History reads files and commits from the repository. gitrepo.Repo implements it.
 type History interface {
 	File(commit, path string) ([]byte, error)
-	Landings(older, newer string, touches func(path string) bool) ([]gitrepo.Landing, error)
+	MainlineCommits(older, newer string, touches func(path string) bool) ([]gitrepo.MainlineCommit, error)
 	IsDescendant(commit, older string) (bool, error)
 }
 
@@ -132,7 +132,7 @@ func (o *originResolver) resolve(ctx context.Context, c change) origin {
 	if err != nil {
 		return origin{err: err}
 	}
-	landings, err := o.cfg.History.Landings(c.base, c.head, c.touches)
+	mainline, err := o.cfg.History.MainlineCommits(c.base, c.head, c.touches)
 	if err != nil {
 		return origin{err: fmt.Errorf("list the commits of the change: %w", err)}
 	}
@@ -140,9 +140,9 @@ func (o *originResolver) resolve(ctx context.Context, c change) origin {
 	if o.cfg.Reviews == nil {
 		out.uncountedReason = condition.Of(condition.ApprovalsNeedHost)
 	}
-	all := make([]branchCommit, len(landings))
-	for i, l := range landings {
-		all[i].Landing = l
+	all := make([]branchCommit, len(mainline))
+	for i, l := range mainline {
+		all[i].MainlineCommit = l
 		if all[i].merge, err = o.lookUpMerge(ctx, l.Hash); err != nil {
 			return origin{err: err}
 		}
@@ -185,9 +185,9 @@ func (o *originResolver) dropPossibleSelfApproval(out *origin, commits []branchC
 // addCommit folds one commit of a change into out. Commits must be added newest first. The newest sets the author, approvers and
 // owners. Each older one narrows the approvers and owners to those that it shares.
 func (o *originResolver) addCommit(ctx context.Context, out *origin, b branchCommit, c change, isNewest bool) error {
-	landing := b.Landing
+	mainlineCommit := b.MainlineCommit
 	m := b.merge
-	owners, err := o.findOwners(landing, c)
+	owners, err := o.findOwners(mainlineCommit, c)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (o *originResolver) addCommit(ctx context.Context, out *origin, b branchCom
 		reviewers = append(reviewers, rules.Person{Name: name})
 	}
 	if isNewest {
-		out.author = landing.Author
+		out.author = mainlineCommit.Author
 		out.approvals = reviewers
 		out.owners = owners
 	} else {
@@ -210,9 +210,9 @@ func (o *originResolver) addCommit(ctx context.Context, out *origin, b branchCom
 	switch {
 	case o.cfg.Reviews == nil:
 	case b.isUnindexed():
-		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", landing.Hash)
+		out.err = fmt.Errorf("the Git host does not know yet how commit %.10s came", mainlineCommit.Hash)
 	case !m.found:
-		out.uncountedReason = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", landing.Hash))
+		out.uncountedReason = condition.Of(condition.DirectPush, "commit", fmt.Sprintf("%.10s", mainlineCommit.Hash))
 	default:
 		if isNewest {
 			out.author = m.pullRequest.Author
@@ -305,7 +305,7 @@ func (o *originResolver) hasWriteAccess(ctx context.Context, user string) (bool,
 
 // findOwners returns the code owners who own all manifests that the commit changes. It reads CODEOWNERS from the commit's parent,
 // so that authors cannot choose the owners of their own change.
-func (o *originResolver) findOwners(l gitrepo.Landing, c change) ([]string, error) {
+func (o *originResolver) findOwners(l gitrepo.MainlineCommit, c change) ([]string, error) {
 	var touched []string
 	for _, file := range l.Paths {
 		isInput := gitrepo.DependsOn(c.cluster.Inputs, file)

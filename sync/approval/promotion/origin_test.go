@@ -27,7 +27,7 @@ func TestTheOwnersOfAClusterApproveItsSharedFiles(t *testing.T) {
 		if !prod.HasFile(c.paths[len(c.paths)-1]) {
 			t.Errorf("%s is no change of the cluster", c.paths)
 		}
-		got, err := new(originResolver).findOwners(gitrepo.Landing{Paths: c.paths}, change{touches: prod.HasFile, cluster: prod, codeowners: &codeowners})
+		got, err := new(originResolver).findOwners(gitrepo.MainlineCommit{Paths: c.paths}, change{touches: prod.HasFile, cluster: prod, codeowners: &codeowners})
 		if err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %s, %v; want %s", c.paths, got, err, c.want)
 		}

@@ -24,9 +24,9 @@ type progress struct {
 	Allowed string `json:"allowedCommit,omitempty"`
 	// Healthy is when the cluster's soak time began.
 	Healthy time.Time `json:"healthySince,omitzero"`
-	// Trouble explains why the cluster is unhealthy. Troubled is when it became unhealthy.
-	Trouble  string    `json:"unhealthyReason,omitempty"`
-	Troubled time.Time `json:"unhealthySince,omitzero"`
+	// UnhealthyReason explains why the cluster is unhealthy. UnhealthySince is when it became unhealthy.
+	UnhealthyReason string    `json:"unhealthyReason,omitempty"`
+	UnhealthySince  time.Time `json:"unhealthySince,omitzero"`
 	// Busy is the digest of the manifests that are being applied. It is empty once nothing is left to do.
 	Busy string `json:"applyingDigest,omitempty"`
 	// Risk is the highest risk of any plan since the cluster became busy.
@@ -42,9 +42,9 @@ type Outcome struct {
 	Applied, Converged bool
 	// Halted is true if the change cannot continue without intervention.
 	Halted bool
-	// Trouble explains why the cluster does not count as healthy. It is empty for a healthy cluster.
-	Trouble string
-	// Transient is true if Trouble is expected to clear by itself, such as booting instances or an unreachable AWS API.
+	// UnhealthyReason explains why the cluster does not count as healthy. It is empty for a healthy cluster.
+	UnhealthyReason string
+	// Transient is true if UnhealthyReason is expected to clear by itself, such as booting instances or an unreachable AWS API.
 	Transient bool
 }
 
@@ -76,7 +76,7 @@ func (p *Promotion) Record(o Outcome) []string {
 
 // isEquivalentForOthers reports whether p and q lead to the same verdicts for all other clusters.
 func (p progress) isEquivalentForOthers(q progress) bool {
-	sameHealth := (p.Trouble == "") == (q.Trouble == "") && p.Healthy.Equal(q.Healthy)
+	sameHealth := (p.UnhealthyReason == "") == (q.UnhealthyReason == "") && p.Healthy.Equal(q.Healthy)
 	sameActivity := (p.Busy == "") == (q.Busy == "") && p.Halted == q.Halted
 	return p.Digest == q.Digest && sameHealth && sameActivity
 }
@@ -96,24 +96,24 @@ func (p progress) withOutcome(o Outcome, now time.Time) progress {
 		p.Risk = diff.RiskNothing
 	}
 	p.Halted = p.Busy != "" && o.Halted
-	trouble := o.Trouble
+	unhealthyReason := o.UnhealthyReason
 	if p.Digest != o.Digest && !p.Halted {
-		trouble = "" // disruption is expected while a change is in progress
+		unhealthyReason = "" // disruption is expected while a change is in progress
 	}
-	if trouble != "" && p.Trouble == "" {
-		p.Troubled = now
+	if unhealthyReason != "" && p.UnhealthyReason == "" {
+		p.UnhealthySince = now
 	}
-	lastedTooLong := !p.Troubled.IsZero() && now.Sub(p.Troubled) > maxTransientDuration
-	if lastedTooLong || trouble != "" && !o.Transient {
+	lastedTooLong := !p.UnhealthySince.IsZero() && now.Sub(p.UnhealthySince) > maxTransientDuration
+	if lastedTooLong || unhealthyReason != "" && !o.Transient {
 		p.Healthy = time.Time{}
 	}
-	p.Trouble = trouble
-	if trouble == "" {
-		p.Troubled = time.Time{}
+	p.UnhealthyReason = unhealthyReason
+	if unhealthyReason == "" {
+		p.UnhealthySince = time.Time{}
 	}
 	if o.Converged {
 		p.Commit = o.Commit
-		if p.Healthy.IsZero() && trouble == "" {
+		if p.Healthy.IsZero() && unhealthyReason == "" {
 			p.Healthy = now
 		}
 	}

@@ -62,10 +62,10 @@ type Cluster struct {
 	Inputs []string
 	// Files is the hash of the files in Unit.
 	Files string
-	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and Trouble explains why.
-	Digest, Trouble string
-	// Foreign is true if the cluster is outside this shard's folder.
-	Foreign bool
+	// Digest is the digest of the manifests. If they cannot be read, Digest is empty and ReadError explains why.
+	Digest, ReadError string
+	// InOtherShard is true if the cluster is outside this shard's folder.
+	InOtherShard bool
 }
 
 // New creates a Promotion and loads the state that an earlier process saved. If that fails, it logs a warning and starts empty.

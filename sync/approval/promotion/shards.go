@@ -27,8 +27,8 @@ const reportHeartbeats = 3
 
 // A Shard is a service that manages one folder of a repository.
 type Shard struct {
-	// Folder is the shard's path in the repository. Follows is the branch, tag or commit that it applies.
-	Folder, Follows string
+	// Folder is the shard's path in the repository. Ref is the branch, tag or commit that it applies.
+	Folder, Ref string
 	// Name is the value of --shard.
 	Name string
 	// Heartbeat is how often the report is rewritten even if nothing has changed.
@@ -47,7 +47,7 @@ func (s *Shard) Contains(path string) bool {
 }
 
 func (s *Shard) reportFile() string {
-	return fmt.Sprintf("%s/%.8x.json", reportsFolder, sha256.Sum256([]byte(s.Follows+"\x00"+s.Folder)))
+	return fmt.Sprintf("%s/%.8x.json", reportsFolder, sha256.Sum256([]byte(s.Ref+"\x00"+s.Folder)))
 }
 
 // A report is the state that one shard publishes for the other shards.
@@ -109,7 +109,7 @@ func (p *Promotion) FindShardConflict() string {
 	defer p.mu.Unlock()
 	for _, r := range p.shards.reports {
 		switch own := p.cfg.Shard; {
-		case r.Follows != own.Follows || !time.Now().Before(r.Expires):
+		case r.Follows != own.Ref || !time.Now().Before(r.Expires):
 		case own.Contains(r.Folder) || (&Shard{Folder: r.Folder}).Contains(own.Folder):
 			return fmt.Sprintf("--path %s overlaps with the shard at %s; stop one, or change its --path", own.Folder, r.Folder)
 		case own.IsNamed() && r.Name == own.Name:
@@ -130,7 +130,7 @@ func (p *Promotion) isSharing() bool {
 		return true
 	}
 	hasRules := p.book.Text != ""
-	return hasRules && slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.Foreign })
+	return hasRules && slices.ContainsFunc(p.clusters, func(c Cluster) bool { return c.InOtherShard })
 }
 
 // syncReports reads all reports, calls decide, and writes this shard's report. If another shard pushes in the meantime, it starts
@@ -187,13 +187,13 @@ func (p *Promotion) nextReport(last report) ([]byte, error) {
 	defer p.mu.Unlock()
 	shard := p.cfg.Shard
 	now := time.Now().UTC()
-	next := report{Name: shard.Name, Folder: shard.Folder, Follows: shard.Follows, Written: last.Written, Expires: last.Expires, Progress: map[string]progress{}, Baseline: p.state.Baseline}
+	next := report{Name: shard.Name, Folder: shard.Folder, Follows: shard.Ref, Written: last.Written, Expires: last.Expires, Progress: map[string]progress{}, Baseline: p.state.Baseline}
 	for name, progress := range p.state.Progress {
 		c := p.findCluster(name)
-		if !c.Foreign {
+		if !c.InOtherShard {
 			next.Managed = append(next.Managed, name)
 		}
-		if !c.Foreign || shard.Contains(progress.Path) {
+		if !c.InOtherShard || shard.Contains(progress.Path) {
 			next.Progress[name] = progress
 		}
 	}
@@ -225,7 +225,7 @@ func (p *Promotion) adoptReports() {
 	}
 	for _, c := range p.clusters {
 		before, isTracked := p.state.Progress[c.Name]
-		if reportedProgress, found := managed[c.Name]; c.Foreign && found {
+		if reportedProgress, found := managed[c.Name]; c.InOtherShard && found {
 			freshnessChanged := expires[c.Name].IsZero() != p.shards.expires[c.Name].IsZero()
 			p.shards.needsRecheck = p.shards.needsRecheck || !reportedProgress.isEquivalentForOthers(before) || freshnessChanged
 			p.setProgress(c.Name, reportedProgress)
@@ -256,20 +256,20 @@ func (p *Promotion) adoptBaseline() {
 // clearStaleHealth marks the health of another shard's cluster as unknown if that shard has no current report. A busy cluster
 // still counts against the concurrency limits. The caller holds p.mu.
 func (p *Promotion) clearStaleHealth(c Cluster, o *rules.OtherCluster) {
-	if c.Foreign && c.Digest != "" && !time.Now().Before(p.shards.expires[c.Name]) {
+	if c.InOtherShard && c.Digest != "" && !time.Now().Before(p.shards.expires[c.Name]) {
 		o.Healthy = time.Time{}
-		o.Trouble = "unknown: no current report from its shard"
+		o.UnhealthyReason = "unknown: no current report from its shard"
 	}
 }
 
 // admitAmongShards is [Promotion.admit] with concurrency limits that apply across shards. If a limit may apply, the cluster
 // claims its slot by pushing this shard's report. The push succeeds only if no report has changed since the verdict was made.
-func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Question, digest, commit string, earlier ...decideFunc) rules.Verdict {
+func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Request, digest, commit string, earlier ...decideFunc) rules.Verdict {
 	p.mu.Lock()
 	before := p.state.Progress[q.Cluster]
 	r := p.book.Rules
 	p.mu.Unlock()
-	mayBeLimited := r.AtOnce+r.QuorumAtOnce+r.EnvironmentFor(q.Path).AtOnce > 0 || slices.ContainsFunc(earlier, func(j decideFunc) bool { return j != nil })
+	mayBeLimited := r.MaxConcurrent+r.MaxConcurrentQuorum+r.EnvironmentFor(q.Path).MaxConcurrent > 0 || slices.ContainsFunc(earlier, func(j decideFunc) bool { return j != nil })
 	hasSlot := before.Busy != "" && (q.Risk < diff.RiskQuorum || before.Risk >= diff.RiskQuorum)
 	needsSlot := mayBeLimited && !hasSlot && q.Risk != diff.RiskNothing
 	if !needsSlot || !p.isSharing() {

@@ -13,7 +13,7 @@ import (
 
 // A branchCommit is a commit of the branch, with the pull request that merged it, if any.
 type branchCommit struct {
-	gitrepo.Landing
+	gitrepo.MainlineCommit
 	merge
 }
 

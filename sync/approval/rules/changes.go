@@ -16,8 +16,8 @@ import (
 type Change struct {
 	// Clusters are the affected clusters, sorted. It is empty for a change to the global rules.
 	Clusters []string
-	// Says has one line for each rule that differs: "soak: 2 h → 30 min".
-	Says []string
+	// Differences has one line for each rule that differs: "soak: 2 h → 30 min".
+	Differences []string
 }
 
 // Changes compares two versions of the rules for each cluster. manifests maps each cluster name to the path of its manifest.
@@ -25,17 +25,17 @@ type Change struct {
 func Changes(before, after Rules, manifests map[string]string) []Change {
 	var changes []Change
 	if diffs := diffSummaries(before.summarizeGlobalRules(), after.summarizeGlobalRules()); len(diffs) > 0 {
-		changes = append(changes, Change{Says: diffs})
+		changes = append(changes, Change{Differences: diffs})
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(manifests)) {
 		diffs := diffSummaries(before.EnvironmentFor(manifests[cluster]).summarizeRules(), after.EnvironmentFor(manifests[cluster]).summarizeRules())
 		if len(diffs) == 0 {
 			continue
 		}
-		i := slices.IndexFunc(changes, func(c Change) bool { return slices.Equal(c.Says, diffs) })
+		i := slices.IndexFunc(changes, func(c Change) bool { return slices.Equal(c.Differences, diffs) })
 		if i < 0 {
 			i = len(changes)
-			changes = append(changes, Change{Says: diffs})
+			changes = append(changes, Change{Differences: diffs})
 		}
 		changes[i].Clusters = append(changes[i].Clusters, cluster)
 	}
@@ -60,8 +60,8 @@ func diffSummaries(before, after []ruleSummary) []string {
 // summarizeGlobalRules describes the rules that apply across all environments.
 func (r Rules) summarizeGlobalRules() []ruleSummary {
 	return []ruleSummary{
-		{"clusters at once", formatLimit(r.AtOnce)},
-		{"quorum-affecting changes at once", formatLimit(r.QuorumAtOnce)},
+		{"clusters at once", formatLimit(r.MaxConcurrent)},
+		{"quorum-affecting changes at once", formatLimit(r.MaxConcurrentQuorum)},
 		{"who may override", cmp.Or(strings.Join(r.Overriders, ", "), "everyone who may push")},
 		{"state store of manifests without configBase", cmp.Or(r.StateStore, "none")},
 		{"clusters that may be adopted", cmp.Or(strings.Join(r.Adopt, ", "), "none")},
@@ -96,7 +96,7 @@ func (e Environment) summarizeRules() []ruleSummary {
 		{"approvals", cmp.Or(joinFunc(e.Approvals, Approval.String, "; "), "none")},
 		{"health checks", e.Health.String()},
 		{"destroy at most", destroy},
-		{"clusters of the environment at once", formatLimit(e.AtOnce)},
+		{"clusters of the environment at once", formatLimit(e.MaxConcurrent)},
 	}
 }
 

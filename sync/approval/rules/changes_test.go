@@ -48,8 +48,8 @@ quorumAtOnce: 1
 override: {by: [ann]}
 stateStore: s3://acme
 `, []Change{
-			{Says: []string{"clusters at once: 4 → any number", "quorum-affecting changes at once: any number → 1", "who may override: everyone who may push → ann", "state store of manifests without configBase: none → s3://acme"}},
-			{Clusters: []string{"p1", "p2"}, Says: []string{
+			{Differences: []string{"clusters at once: 4 → any number", "quorum-affecting changes at once: any number → 1", "who may override: everyone who may push → ann", "state store of manifests without configBase: none → s3://acme"}},
+			{Clusters: []string{"p1", "p2"}, Differences: []string{
 				"soak: 2 h → 30 min",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → Mon 22:00-02:30 UTC",
 				"overrun: stop → finish",
@@ -66,21 +66,21 @@ environments:
 - {name: dev, paths: [dev/**, x.yaml, prod/2.yaml]}
 atOnce: 4
 `, []Change{
-			{Clusters: []string{"p1"}, Says: []string{
+			{Clusters: []string{"p1"}, Differences: []string{
 				"environment: prod → none, every change proceeds at once", "after: dev → nothing", "soak: 2 h → 0 s",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
 				"approvals: 2 from codeowners for destructive, security → none", "destroy at most: 10 % → any share",
 				"clusters of the environment at once: 1 → any number",
 			}},
-			{Clusters: []string{"p2"}, Says: []string{
+			{Clusters: []string{"p2"}, Differences: []string{
 				"environment: prod → dev", "after: dev → nothing", "soak: 2 h → 0 s",
 				"windows: Mon Tue 09:00-16:00 Europe/Berlin → always open",
 				"freezes: Sun 20 Dec 2026 00:00 CET to Thu 7 Jan 2027 00:00 CET: nobody is there → none",
 				"approvals: 2 from codeowners for destructive, security → none", "destroy at most: 10 % → any share",
 				"clusters of the environment at once: 1 → any number",
 			}},
-			{Clusters: []string{"x"}, Says: []string{"environment: none, every change proceeds at once → dev"}},
+			{Clusters: []string{"x"}, Differences: []string{"environment: none, every change proceeds at once → dev"}},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

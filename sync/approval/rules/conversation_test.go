@@ -43,7 +43,7 @@ func converse(t *testing.T, file string) {
 	}
 	written := string(archive.Files[1].Data)
 	var said strings.Builder
-	q := Question{Resources: 100}
+	q := Request{Resources: 100}
 	for line := range strings.Lines(written) {
 		if strings.HasPrefix(line, "  ") {
 			continue // an answer, which is given anew
@@ -88,7 +88,7 @@ func (v Verdict) String() string {
 }
 
 // hear takes what is said of a question, word by word.
-func (q *Question) hear(words []string) (err error) {
+func (q *Request) hear(words []string) (err error) {
 	take := func() (word string) {
 		if len(words) == 0 {
 			err = fmt.Errorf("something is missing")
@@ -112,9 +112,9 @@ func (q *Question) hear(words []string) (err error) {
 		case "change":
 			q.Risk, err = diff.ParseRisk(strings.ReplaceAll(take(), "_", " "))
 		case "begun":
-			q.Begun, q.Place = true, q.Risk
+			q.PartlyApplied, q.RiskInProgress = true, q.Risk
 		case "was":
-			q.Place, err = diff.ParseRisk(strings.ReplaceAll(take(), "_", " "))
+			q.RiskInProgress, err = diff.ParseRisk(strings.ReplaceAll(take(), "_", " "))
 		case "author":
 			q.Author = take()
 		case "approves":
@@ -123,12 +123,12 @@ func (q *Question) hear(words []string) (err error) {
 		case "owner":
 			q.Owners = append(q.Owners, take())
 		case "destroys":
-			q.Destroys, err = strconv.Atoi(take())
+			q.DestroyCount, err = strconv.Atoi(take())
 		case "overrides", "claims":
-			q.Vouched = verb == "overrides"
+			q.OverrideVerified = verb == "overrides"
 			q.OverriddenBy, q.Override, words = take(), strings.Join(words, " "), nil
 		case "unknown":
-			q.Unknown = condition.Of(condition.ApprovalsNeedHost)
+			q.ApprovalsUnknown = condition.Of(condition.ApprovalsNeedHost)
 		case "other":
 			err = q.other(take(), take())
 		default:
@@ -139,24 +139,24 @@ func (q *Question) hear(words []string) (err error) {
 }
 
 // other says how another cluster is: behind, unhealthy, busy, rolling, or since when healthy.
-func (q *Question) other(name, state string) error {
+func (q *Request) other(name, state string) error {
 	o := OtherCluster{Cluster: name, Path: "clusters/" + name + "/cluster.yaml"}
 	switch state {
 	case "behind":
 	case "unhealthy":
-		o.Current, o.Trouble = true, "node i-1 is not ready"
+		o.UpToDate, o.UnhealthyReason = true, "node i-1 is not ready"
 	case "halted":
-		o.Busy, o.Halted, o.Trouble = true, true, "the roll halted"
+		o.Busy, o.Halted, o.UnhealthyReason = true, true, "the roll halted"
 	case "busy":
-		o.Busy, o.Current, o.Risk = true, true, diff.RiskRolling
+		o.Busy, o.UpToDate, o.Risk = true, true, diff.RiskRolling
 	case "rolling":
-		o.Busy, o.Current, o.Risk = true, true, diff.RiskQuorum
+		o.Busy, o.UpToDate, o.Risk = true, true, diff.RiskQuorum
 	default:
 		since, err := time.ParseDuration(state)
 		if err != nil {
 			return err
 		}
-		o.Current, o.Healthy = true, q.Now.Add(-since)
+		o.UpToDate, o.Healthy = true, q.Now.Add(-since)
 	}
 	q.Others = append(q.Others, o)
 	return nil

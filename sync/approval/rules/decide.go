@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/diff"
 )
 
-// A Question is the input of [Rules.Decide]: the facts about one change to one cluster.
-type Question struct {
+// A Request is the input of [Rules.Decide]: the facts about one change to one cluster.
+type Request struct {
 	Now     time.Time
 	Cluster string
 	// Path is the path of the cluster's manifest.
@@ -19,29 +19,29 @@ type Question struct {
 	// Risk is the highest risk in the change. Risks lists the risks of all its parts, and each needs its own approvals.
 	Risk  diff.Risk
 	Risks []diff.Risk
-	// Begun is true if part of the change has already been applied.
-	Begun bool
-	// Place is the risk of the change that is already in progress on the cluster: this change, or one that it supersedes. A
+	// PartlyApplied is true if part of the change has already been applied.
+	PartlyApplied bool
+	// RiskInProgress is the risk of the change that is already in progress on the cluster: this change, or one that it supersedes. A
 	// cluster with a change in progress already has a slot under the concurrency limits.
-	Place diff.Risk
+	RiskInProgress diff.Risk
 	// Author wrote the change. Approvals are the reviewers who approved exactly this commit.
 	Author    string
 	Approvals []Person
 	// Owners are the users and teams that CODEOWNERS names for the changed files.
 	Owners []string
-	// Unknown explains why Approvals may be incomplete. It is zero if Approvals is complete.
-	Unknown condition.Condition
+	// ApprovalsUnknown explains why Approvals may be incomplete. It is zero if Approvals is complete.
+	ApprovalsUnknown condition.Condition
 	// Override is the reason in the [OverrideTrailer], or empty without one. OverriddenBy is the user who wrote it.
 	Override, OverriddenBy string
-	// Vouched is true if the Git host confirms OverriddenBy. The commit alone proves nothing, because it can carry any author
+	// OverrideVerified is true if the Git host confirms OverriddenBy. The commit alone proves nothing, because it can carry any author
 	// name.
-	Vouched bool
+	OverrideVerified bool
 	// Others are the other clusters of the repository.
 	Others []OtherCluster
-	// Destroys is how many resources the change removes, and Resources is how many the cluster has.
-	Destroys, Resources int
-	// Ends is true if the change deletes the whole cluster by annotation.
-	Ends bool
+	// DestroyCount is how many resources the change removes, and Resources is how many the cluster has.
+	DestroyCount, Resources int
+	// DeletesCluster is true if the change deletes the whole cluster by annotation.
+	DeletesCluster bool
 }
 
 // A Person is a reviewer and the teams that they belong to.
@@ -59,12 +59,12 @@ type OtherCluster struct {
 	Risk diff.Risk
 	// Halted is true if the cluster's change is stuck: it has failed, or it needs action from a user.
 	Halted bool
-	// Current is true if the cluster has applied its manifests as of the commit being decided.
-	Current bool
+	// UpToDate is true if the cluster has applied its manifests as of the commit being decided.
+	UpToDate bool
 	// Healthy is the time since which the cluster has been current and healthy. It is zero otherwise.
 	Healthy time.Time
-	// Trouble explains why the cluster is not healthy.
-	Trouble string
+	// UnhealthyReason explains why the cluster is not healthy.
+	UnhealthyReason string
 }
 
 // Answer is the outcome of a [Verdict]. The zero value is the strictest.
@@ -82,7 +82,7 @@ const (
 
 func (a Answer) String() string { return [...]string{"refuse", "wait", "proceed"}[a] }
 
-// A Verdict answers a Question.
+// A Verdict answers a Request.
 type Verdict struct {
 	Answer Answer
 	// Reason explains the answer. It is zero for Proceed, unless the rules were overridden.
@@ -133,7 +133,7 @@ func (r Rules) EarlierClusters(path string, clusters map[string]string) []string
 
 // DecideOnPlan checks only the rules that depend on a plan or on other clusters: the destroy limit, the concurrency limits, the
 // order of environments and the health of peers. [Rules.DecideOnRuleChange] cannot check those. It returns the strictest verdict.
-func (r Rules) DecideOnPlan(q Question) Verdict {
+func (r Rules) DecideOnPlan(q Request) Verdict {
 	e := r.newEvaluation(q)
 	verdicts := []Verdict{e.checkDestroyLimit(), e.checkConcurrency()}
 	if !e.overridden {
@@ -143,11 +143,11 @@ func (r Rules) DecideOnPlan(q Question) Verdict {
 }
 
 // DecideOrder checks only whether the earlier environments have the change and have been healthy with it for the soak time.
-func (r Rules) DecideOrder(q Question) Verdict { return r.newEvaluation(q).checkEnvironmentOrder() }
+func (r Rules) DecideOrder(q Request) Verdict { return r.newEvaluation(q).checkEnvironmentOrder() }
 
 // DecideOnTime checks only the freezes and windows of the manifest at path.
 func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
-	e := r.newEvaluation(Question{Now: now, Path: path})
+	e := r.newEvaluation(Request{Now: now, Path: path})
 	if frozen := e.checkFreezes(); frozen.Answer != Proceed {
 		return frozen
 	}
@@ -156,7 +156,7 @@ func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 
 // DecideOnRuleChange decides whether the rules themselves may be changed for a cluster now. That is allowed only if they would allow
 // a change of every risk class.
-func (r Rules) DecideOnRuleChange(q Question) Verdict {
+func (r Rules) DecideOnRuleChange(q Request) Verdict {
 	for _, q.Risk = range diff.Risks() {
 		if v := r.Decide(q); v.Answer != Proceed {
 			return v
@@ -167,7 +167,7 @@ func (r Rules) DecideOnRuleChange(q Question) Verdict {
 
 // Decide runs the gates in order and returns the verdict of the first one that blocks the change. A plan that changes nothing is
 // always allowed.
-func (r Rules) Decide(q Question) Verdict {
+func (r Rules) Decide(q Request) Verdict {
 	if q.Risk == diff.RiskNothing {
 		return Verdict{Answer: Proceed}
 	}

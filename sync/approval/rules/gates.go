@@ -31,21 +31,21 @@ var gates = []gate{
 	{check: evaluation.checkConcurrency},
 }
 
-// An evaluation is a [Question] together with the rules that apply to it. All gates share it.
+// An evaluation is a [Request] together with the rules that apply to it. All gates share it.
 type evaluation struct {
-	Question
+	Request
 	rules Rules
 	env   Environment
 	// overridden is true if the commit has an override trailer from a user who may override.
 	overridden bool
 }
 
-func (r Rules) newEvaluation(q Question) evaluation {
+func (r Rules) newEvaluation(q Request) evaluation {
 	isListed := slices.ContainsFunc(r.Overriders, func(name string) bool {
 		return strings.EqualFold(strings.TrimPrefix(name, "@"), q.OverriddenBy)
 	})
-	mayOverride := len(r.Overriders) == 0 || q.Vouched && isListed
-	return evaluation{Question: q, rules: r, env: r.EnvironmentFor(q.Path), overridden: q.Override != "" && mayOverride}
+	mayOverride := len(r.Overriders) == 0 || q.OverrideVerified && isListed
+	return evaluation{Request: q, rules: r, env: r.EnvironmentFor(q.Path), overridden: q.Override != "" && mayOverride}
 }
 
 var proceed = Verdict{Answer: Proceed}
@@ -56,7 +56,7 @@ func (e evaluation) checkOverride() Verdict {
 	if e.Override == "" || e.overridden {
 		return proceed
 	}
-	if !e.Vouched {
+	if !e.OverrideVerified {
 		return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideUnverified, "trailer", OverrideTrailer, "may", strings.Join(e.rules.Overriders, " or "))}
 	}
 	return Verdict{Answer: Refuse, Reason: condition.Of(condition.OverrideForbidden, "who", cmp.Or(e.OverriddenBy, "the author"), "may", strings.Join(e.rules.Overriders, ", "), "trailer", OverrideTrailer)}
@@ -65,10 +65,10 @@ func (e evaluation) checkOverride() Verdict {
 // checkDestroyLimit refuses a change that removes a larger share of the cluster's resources than the environment allows.
 func (e evaluation) checkDestroyLimit() Verdict {
 	maxPercent := e.env.Destroy
-	if maxPercent == 0 || e.Ends || e.Destroys*100 <= maxPercent*e.Resources {
+	if maxPercent == 0 || e.DeletesCluster || e.DestroyCount*100 <= maxPercent*e.Resources {
 		return proceed
 	}
-	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", e.Destroys, "resources", e.Resources, "environment", e.env.Name, "most", maxPercent)}
+	return Verdict{Answer: Refuse, Reason: condition.Of(condition.DestroysTooMuch, "destroys", e.DestroyCount, "resources", e.Resources, "environment", e.env.Name, "most", maxPercent)}
 }
 
 // checkApprovals refuses a change that lacks approvals for any of its risks. It checks the highest risk first.
@@ -92,8 +92,8 @@ func (e evaluation) checkApprovalsForRisk(risk diff.Risk) Verdict {
 		}
 		if n := e.countApprovers(a); n < a.Count {
 			why := condition.Of(condition.ApprovalsMissing, "risk", risk, "environment", e.env.Name, "needed", formatCount(a.Count, "approval"), "whose", whose, "has", n)
-			if e.Unknown.Code != "" { // report that first, because another approval may not help
-				why = e.Unknown.Suffix("; " + why.String())
+			if e.ApprovalsUnknown.Code != "" { // report that first, because another approval may not help
+				why = e.ApprovalsUnknown.Suffix("; " + why.String())
 			}
 			return Verdict{Answer: Refuse, Reason: why}
 		}
@@ -139,10 +139,10 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 	for _, name := range e.env.After {
 		for _, o := range e.clustersIn(name) {
 			switch ready := o.Healthy.Add(e.env.Soak); {
-			case !o.Current:
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.Trouble))}
+			case !o.UpToDate:
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierLacksChange, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
 			case o.Healthy.IsZero():
-				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.Trouble))}
+				return Verdict{Answer: Wait, Reason: condition.Of(condition.EarlierUnhealthy, "environment", e.env.Name, "earlier", name, "cluster", o.Cluster, "why", reasonSuffix(o.UnhealthyReason))}
 			case e.Now.Before(ready) && ready.After(soak.Until):
 				soak = Verdict{Answer: Wait, Until: ready, Reason: condition.Of(condition.ChangeSoaks, "environment", e.env.Name, "soak", e.env.Soak, "earlier", name, "ready", formatTime(ready), "cluster", o.Cluster, "since", formatTime(o.Healthy))}
 			}
@@ -154,17 +154,17 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 // checkPeerHealth stops a change from spreading within an environment once another cluster there is halted or unhealthy with it.
 // It does not stop a change that has begun on this cluster.
 func (e evaluation) checkPeerHealth() Verdict {
-	if e.Begun || e.env.Name == "" {
+	if e.PartlyApplied || e.env.Name == "" {
 		return proceed
 	}
 	for _, o := range e.clustersIn(e.env.Name) {
-		finishedChange := o.Current && !o.Busy
+		finishedChange := o.UpToDate && !o.Busy
 		if o.Healthy.IsZero() && (o.Halted || finishedChange) {
 			how := "has the change and is not healthy with it"
-			if !o.Current {
+			if !o.UpToDate {
 				how = "does not get on with the change"
 			}
-			return Verdict{Answer: Wait, Reason: condition.Of(condition.NeighbourUnhealthy, "cluster", o.Cluster, "how", how, "why", reasonSuffix(o.Trouble), "environment", e.env.Name)}
+			return Verdict{Answer: Wait, Reason: condition.Of(condition.NeighbourUnhealthy, "cluster", o.Cluster, "how", how, "why", reasonSuffix(o.UnhealthyReason), "environment", e.env.Name)}
 		}
 	}
 	return proceed
@@ -194,7 +194,7 @@ func (e evaluation) checkFreezes() Verdict {
 
 // checkWindows blocks a change outside the environment's windows, unless the change has begun and the overrun policy is [Finish].
 func (e evaluation) checkWindows() Verdict {
-	if e.Begun && e.env.Overrun == Finish {
+	if e.PartlyApplied && e.env.Overrun == Finish {
 		return proceed
 	}
 	if isAnyOpen(e.env.Windows, e.Now) {
@@ -202,7 +202,7 @@ func (e evaluation) checkWindows() Verdict {
 	}
 	next := nextOpening(e.env.Windows, e.Now)
 	how := "outside the windows of " + e.env.Name
-	if e.Begun {
+	if e.PartlyApplied {
 		how = "the window of " + e.env.Name + " has closed on a change that is in progress"
 	}
 	return Verdict{Answer: Wait, Until: next, Reason: condition.Of(condition.OutsideWindows, "how", how, "next", formatTime(next))}
@@ -211,15 +211,15 @@ func (e evaluation) checkWindows() Verdict {
 // checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster whose change is in progress
 // keeps its slot. It can be blocked only by the quorum limit, and only if its change has newly become quorum-affecting.
 func (e evaluation) checkConcurrency() Verdict {
-	if e.Place >= diff.RiskQuorum {
+	if e.RiskInProgress >= diff.RiskQuorum {
 		return proceed
 	}
 	// A limit of zero is not enforced. A cluster that has a slot is exempt from the two general limits, and a change that affects
 	// no quorum is exempt from the quorum limit.
-	atOnce := e.rules.AtOnce
-	environmentAtOnce := e.env.AtOnce
-	quorumAtOnce := e.rules.QuorumAtOnce
-	if e.Place > diff.RiskNothing {
+	atOnce := e.rules.MaxConcurrent
+	environmentAtOnce := e.env.MaxConcurrent
+	quorumAtOnce := e.rules.MaxConcurrentQuorum
+	if e.RiskInProgress > diff.RiskNothing {
 		atOnce = 0
 		environmentAtOnce = 0
 	}

@@ -40,8 +40,8 @@ type reader struct {
 
 func (r *reader) parseDocument(doc document) {
 	r.ExpectKind("Rules", doc.APIVersion, doc.Kind)
-	r.rules.AtOnce = r.parseLimit("atOnce", doc.AtOnce)
-	r.rules.QuorumAtOnce = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
+	r.rules.MaxConcurrent = r.parseLimit("atOnce", doc.AtOnce)
+	r.rules.MaxConcurrentQuorum = r.parseLimit("quorumAtOnce", doc.QuorumAtOnce)
 	r.rules.Overriders = doc.Override.By
 	r.rules.Adopt = doc.Adopt
 	r.rules.StateStore = doc.StateStore
@@ -99,13 +99,13 @@ func (r *reader) parseEnvironment(at string, e environmentDocument, earlier []En
 	}
 	zone := r.parseTimeZone(at+".timeZone", e)
 	out := Environment{
-		Name:    e.Name,
-		Paths:   e.Paths,
-		After:   e.After,
-		Soak:    r.parseSoak(at+".soak", e),
-		Overrun: r.parseOverrun(at+".overrun", e.Overrun),
-		AtOnce:  r.parseLimit(at+".atOnce", e.AtOnce),
-		Destroy: r.parsePercent(at+".destroy", e.Destroy),
+		Name:          e.Name,
+		Paths:         e.Paths,
+		After:         e.After,
+		Soak:          r.parseSoak(at+".soak", e),
+		Overrun:       r.parseOverrun(at+".overrun", e.Overrun),
+		MaxConcurrent: r.parseLimit(at+".atOnce", e.AtOnce),
+		Destroy:       r.parsePercent(at+".destroy", e.Destroy),
 	}
 	out.Health = r.parseHealthChecks(at, e)
 	for i, w := range e.Windows {

@@ -17,9 +17,9 @@ const File = "quorate.yaml"
 type Rules struct {
 	// Environments are in file order. A cluster belongs to the first one whose Paths match its manifest.
 	Environments []Environment
-	// AtOnce limits how many clusters may change at the same time, across all environments. QuorumAtOnce limits how many of those
-	// changes may affect a quorum. Zero means no limit.
-	AtOnce, QuorumAtOnce int
+	// MaxConcurrent limits how many clusters may change at the same time, across all environments. MaxConcurrentQuorum limits how
+	// many of those changes may affect a quorum. Zero means no limit.
+	MaxConcurrent, MaxConcurrentQuorum int
 	// Overriders are the users who may use [OverrideTrailer]. If it is empty, any user who may push can.
 	Overriders []string
 	// StateStore is the default for manifests without configBase. It has the form s3://BUCKET, like kops's --state.
@@ -60,9 +60,9 @@ type Environment struct {
 	// Destroy is the largest percentage of a cluster's resources that one change may remove. Zero means no limit. It does not
 	// apply to the deletion of a whole cluster by annotation.
 	Destroy int
-	// AtOnce limits how many clusters of the environment may change at the same time. Zero means no limit.
-	AtOnce int
-	Health HealthChecks
+	// MaxConcurrent limits how many clusters of the environment may change at the same time. Zero means no limit.
+	MaxConcurrent int
+	Health        HealthChecks
 }
 
 // Overrun says what happens to a change that is in progress when its window closes.

@@ -72,8 +72,8 @@ func (a *Archive) resolveNotesRef(ref string) (plumbing.Hash, error) {
 	return tip.Hash(), nil
 }
 
-// Loss is a file in a notes ref that a later commit of that ref deleted or overwrote.
-type Loss struct {
+// LostFile is a file in a notes ref that a later commit of that ref deleted or overwrote.
+type LostFile struct {
 	Path    string
 	Changed bool   // overwritten rather than deleted
 	Commit  string // of the notes ref
@@ -83,7 +83,7 @@ type Loss struct {
 
 // FindLosses searches the whole history of a notes ref for files below dir that were overwritten or deleted. dir is expected to
 // be append-only.
-func (a *Archive) FindLosses(ref, dir string) ([]Loss, error) {
+func (a *Archive) FindLosses(ref, dir string) ([]LostFile, error) {
 	tip, err := a.resolveNotesRef(ref)
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (a *Archive) FindLosses(ref, dir string) ([]Loss, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: notes %s: %w", ErrCorrupt, tip, err)
 	}
-	var all []Loss
+	var all []LostFile
 	err = object.NewCommitPreorderIter(head, nil, nil).ForEach(func(c *object.Commit) error {
 		return c.Parents().ForEach(func(parent *object.Commit) error {
 			found, err := a.lossesInCommit(parent, c, dir)
@@ -107,7 +107,7 @@ func (a *Archive) FindLosses(ref, dir string) ([]Loss, error) {
 }
 
 // lossesInCommit returns the files below dir that exist in parent and that c overwrites or deletes.
-func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]Loss, error) {
+func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]LostFile, error) {
 	before, err := findFolder(a.store, parent.TreeHash, dir)
 	if err != nil {
 		return nil, err
@@ -118,10 +118,10 @@ func (a *Archive) lossesInCommit(parent, c *object.Commit, dir string) ([]Loss, 
 	}
 	compare := treeDiffer{a.store, maxCompared}
 	changes, err := compare.diffTrees(before, after)
-	var all []Loss
+	var all []LostFile
 	for relative, change := range changes {
 		if change.before != (version{}) {
-			all = append(all, Loss{path.Join(dir, relative), change.after != (version{}), c.Hash.String(), sanitizeCommitText(c.Author.Name), c.Author.When})
+			all = append(all, LostFile{path.Join(dir, relative), change.after != (version{}), c.Hash.String(), sanitizeCommitText(c.Author.Name), c.Author.When})
 		}
 	}
 	return all, err

@@ -18,15 +18,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// Auth holds the credentials for a remote, or where to find them. Files are read and Ask is called for each request, so
+// Auth holds the credentials for a remote, or where to find them. Files are read and GetCredentials is called for each request, so
 // secrets can be rotated without a restart. The zero value uses the credentials in the URL, or the running agent for SSH. SSH
 // hosts are always checked against known_hosts.
 type Auth struct {
 	// Token is sent over HTTPS as the password. The user is the one in the URL, or else "git", which every Git host accepts
 	// with a token.
 	Token string `yaml:"-"`
-	// Ask, if set, supplies user name and password in place of Token. GitHub App tokens need it: they expire after an hour.
-	Ask func(ctx context.Context) (username, password string, err error) `yaml:"-"`
+	// GetCredentials, if set, supplies user name and password in place of Token. GitHub App tokens need it: they expire after an hour.
+	GetCredentials func(ctx context.Context) (username, password string, err error) `yaml:"-"`
 
 	// SSHKeyFile is a private key in PEM; if it is empty, the agent is used. SSHPassphraseFile contains the key's passphrase.
 	// KnownHosts defaults to $SSH_KNOWN_HOSTS, and then to OpenSSH's usual files.
@@ -41,7 +41,7 @@ func (a Auth) validateFor(ep *transport.Endpoint) error {
 	case "https", "ssh", "file":
 		return nil
 	case "http":
-		hasSecret := a.Token != "" || a.Ask != nil || ep.User+ep.Password != "" // a token can be given as the user
+		hasSecret := a.Token != "" || a.GetCredentials != nil || ep.User+ep.Password != "" // a token can be given as the user
 		if hasSecret && !isLoopback(ep.Host) {
 			return errors.New("a token or password is only sent over https")
 		}
@@ -64,9 +64,9 @@ func (a Auth) authMethod(ctx context.Context, ep *transport.Endpoint) (transport
 func (a Auth) httpAuth(ctx context.Context, ep *transport.Endpoint) (transport.AuthMethod, error) {
 	username := ""
 	password := a.Token
-	if a.Ask != nil {
+	if a.GetCredentials != nil {
 		var err error
-		if username, password, err = a.Ask(ctx); err != nil {
+		if username, password, err = a.GetCredentials(ctx); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrAuth, err)
 		}
 	}

@@ -31,7 +31,7 @@ func TestAReplacedCredentialIsUsedAtTheNextPoll(t *testing.T) {
 	o.commit(map[string]string{"a.yaml": "a"})
 	token := "first"
 	ask := func(context.Context) (string, string, error) { return "x", token, nil }
-	r := openWith(t, Config{URL: o.serve("second").url(), Dir: t.TempDir(), Auth: Auth{Ask: ask}})
+	r := openWith(t, Config{URL: o.serve("second").url(), Dir: t.TempDir(), Auth: Auth{GetCredentials: ask}})
 	if _, err := r.Head(t.Context()); !errors.Is(err, ErrAuth) {
 		t.Errorf("the old secret opens it: %v", err)
 	}
@@ -57,7 +57,7 @@ func TestATokenIsThePasswordOfWhomTheURLNames(t *testing.T) {
 func TestNoSecretGoesOverPlainHTTP(t *testing.T) {
 	for name, a := range map[string]Auth{
 		"token": {Token: "x"},
-		"asked": {Ask: func(context.Context) (string, string, error) { return "", "", nil }},
+		"asked": {GetCredentials: func(context.Context) (string, string, error) { return "", "", nil }},
 	} {
 		if _, err := Open(Config{URL: "http://git.example.com/a/b", Dir: t.TempDir(), Auth: a}); err == nil || !strings.Contains(err.Error(), "only sent over https") {
 			t.Errorf("%s: %v", name, err)

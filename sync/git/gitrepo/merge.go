@@ -28,8 +28,8 @@ type MergeResult struct {
 	Commit string
 	// Conflicts are the paths that could not be merged, sorted. Commit has them as the head does.
 	Conflicts []string
-	// Landed is true if base already contains head.
-	Landed bool
+	// AlreadyMerged is true if base already contains head.
+	AlreadyMerged bool
 }
 
 // Merge merges head into base as Git does, except that it does not detect renames. Files larger than [Limits.FileBytes] and
@@ -40,7 +40,7 @@ func (r *Repo) Merge(base, head string) (MergeResult, error) {
 		return MergeResult{}, err
 	}
 	if ancestor == base {
-		return MergeResult{Commit: head, Landed: base == head}, nil
+		return MergeResult{Commit: head, AlreadyMerged: base == head}, nil
 	}
 	return withMirror(r, fmt.Sprintf("merge %.12s into %.12s", head, base), func() (MergeResult, error) {
 		var roots [3]version
@@ -65,7 +65,7 @@ func (r *Repo) Merge(base, head string) (MergeResult, error) {
 			Author: author, Committer: author, TreeHash: root.hash, ParentHashes: []plumbing.Hash{plumbing.NewHash(base), plumbing.NewHash(head)},
 		})
 		slices.Sort(m.conflicts)
-		return MergeResult{Commit: commit.String(), Conflicts: m.conflicts, Landed: ancestor == head}, err
+		return MergeResult{Commit: commit.String(), Conflicts: m.conflicts, AlreadyMerged: ancestor == head}, err
 	})
 }
 

@@ -35,9 +35,9 @@ type AddedCommit struct {
 
 // History is what lies between two commits.
 type History struct {
-	// Descends is true if the older commit is the newer one or one of its ancestors.
-	Descends  bool
-	Additions []AddedCommit // reachable from the newer and not from the older one, oldest first
+	// IsDescendant is true if the older commit is the newer one or one of its ancestors.
+	IsDescendant bool
+	Additions    []AddedCommit // reachable from the newer and not from the older one, oldest first
 }
 
 // Since returns the commits that newer adds to older. If newer does not descend from older, the History is empty. It reads
@@ -65,7 +65,7 @@ func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 		return History{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if newer == older {
-		return History{Descends: true}, nil
+		return History{IsDescendant: true}, nil
 	}
 	ancestors, err := r.ancestorSet(older)
 	if err != nil || ancestors == nil {
@@ -74,7 +74,7 @@ func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 	if descends, err := descendsFrom(head, older); err != nil || !descends {
 		return History{}, err
 	}
-	h := History{Descends: true}
+	h := History{IsDescendant: true}
 	err = object.NewCommitPostorderIter(head, slices.Collect(maps.Keys(ancestors))).ForEach(func(c *object.Commit) error {
 		if len(h.Additions) == maxHistoryCommits {
 			return fmt.Errorf("%w: more than %d commits at once", ErrTooLarge, maxHistoryCommits)

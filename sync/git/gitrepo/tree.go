@@ -48,13 +48,13 @@ func (l Limits) withDefaults() Limits {
 // maxTreeBytes bounds one tree object, which go-git decodes in memory.
 const maxTreeBytes = 16 << 20
 
-// Refused is a file or folder that could not be read, with the reason.
-type Refused struct {
+// UnreadablePath is a file or folder that could not be read, with the reason.
+type UnreadablePath struct {
 	Path   string // from the root of the repository, safe to print
 	Reason string
 }
 
-func (r Refused) String() string { return r.Path + ": " + r.Reason }
+func (r UnreadablePath) String() string { return r.Path + ": " + r.Reason }
 
 // commitTree is the [source] of one commit.
 type commitTree struct {

@@ -38,7 +38,7 @@ type Unit struct {
 	Files    []File // sorted by path
 	// Refused lists the unit's YAML files that could not be read. A cluster must not be planned from the remaining files: the
 	// plan would delete the instance groups of the missing ones.
-	Refused []Refused
+	Refused []UnreadablePath
 	// Template is the input for generated manifests. It is nil if the unit has no [templates.ConfigFile].
 	Template *templates.Input
 	// Problems say why the files are not the whole cluster: a template cannot be read, or another tool generates the manifests.
@@ -61,8 +61,8 @@ type SkippedFile struct {
 
 // Listing is the result of scanning a commit or a working copy for manifests.
 type Listing struct {
-	Units   []Unit    // sorted by path
-	Refused []Refused // what could not be read and belongs to no unit
+	Units   []Unit           // sorted by path
+	Refused []UnreadablePath // what could not be read and belongs to no unit
 	// Skipped files come from anywhere in the repository, sorted by path. They distinguish a manifest that was moved or
 	// renamed from one that was deleted.
 	Skipped []SkippedFile
@@ -116,7 +116,7 @@ func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (
 }
 
 // groupIntoUnits groups manifests by the rules documented at [Unit].
-func groupIntoUnits(all []manifest, refused []Refused, skipped []SkippedFile) Listing {
+func groupIntoUnits(all []manifest, refused []UnreadablePath, skipped []SkippedFile) Listing {
 	out := Listing{Refused: refused, Skipped: skipped}
 	clusterDirs := map[string]bool{}
 	for _, m := range all {
@@ -131,7 +131,7 @@ func groupIntoUnits(all []manifest, refused []Refused, skipped []SkippedFile) Li
 		case ok && (dir != "." || !m.isExternal): // links and submodules at the root mostly belong to other tools
 			units[dir] = append(units[dir], m)
 		case m.refused != "":
-			out.Refused = append(out.Refused, Refused{m.path, m.refused})
+			out.Refused = append(out.Refused, UnreadablePath{m.path, m.refused})
 		case mentionsKops(m.data):
 			out.Skipped = append(out.Skipped, SkippedFile{File{m.path, m.data}, "it has no apiVersion: kops.k8s.io/v1alpha2 in UTF-8"})
 		}
@@ -185,7 +185,7 @@ func newUnit(unitPath string, files []manifest) Unit {
 	for _, m := range files {
 		_, _ = fmt.Fprintf(sum, "%s %s\n", m.hash, m.path) // writing to a hash cannot fail; paths contain no newline
 		if m.refused != "" {
-			u.Refused = append(u.Refused, Refused{m.path, m.refused})
+			u.Refused = append(u.Refused, UnreadablePath{m.path, m.refused})
 			continue
 		}
 		if t := m.template; t != nil {

@@ -13,7 +13,7 @@ type visit struct {
 	key visitKey
 	// manifests, refused and skipped are the entry's own. Those below it are in children, in the order of the walk.
 	manifests []manifest
-	refused   []Refused
+	refused   []UnreadablePath
 	skipped   []SkippedFile
 	children  []*visit
 	// reading and searching include the children.

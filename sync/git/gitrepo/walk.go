@@ -89,7 +89,7 @@ type walk struct {
 	patterns map[string]ignoreRules
 
 	manifests []manifest
-	refused   []Refused
+	refused   []UnreadablePath
 	skipped   []SkippedFile
 }
 
@@ -118,7 +118,7 @@ func (w *walk) buildListing() (Listing, error) {
 	listing := groupIntoUnits(w.manifests, w.refused, w.skipped)
 	refuseGenerated(listing.Units, generators)
 	if len(listing.Units) == 0 && len(generators) > 0 {
-		listing.Refused = append(listing.Refused, Refused{generators[0].file, generators[0].errorMessage()})
+		listing.Refused = append(listing.Refused, UnreadablePath{generators[0].file, generators[0].errorMessage()})
 	}
 	return listing, nil
 }
@@ -235,7 +235,7 @@ func (w *walk) refuse(e entry, reason string) error {
 	if e.mode == filemode.Dir || IsYAML(e.name) {
 		w.addManifest(manifest{path: e.path, hash: e.hash, refused: reason})
 	} else {
-		r := Refused{e.path, reason}
+		r := UnreadablePath{e.path, reason}
 		w.refused = append(w.refused, r)
 		w.current.refused = append(w.current.refused, r)
 	}

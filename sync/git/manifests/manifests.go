@@ -71,8 +71,8 @@ type Reader struct {
 	}
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
-	// Judge, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
-	Judge desired.ValidateFunc
+	// Validate, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
+	Validate desired.ValidateFunc
 	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields that kops does not know.
@@ -80,7 +80,7 @@ type Reader struct {
 	// Owner, if set, returns the path of the unit that a cluster is managed from. A second unit that describes the cluster then
 	// fails alone. Without an owner both fail.
 	Owner func(cluster string) string
-	// Parallel is how many units are built at once. Above 1, Judge, Expand and Schema must be safe for concurrent use.
+	// Parallel is how many units are built at once. Above 1, Validate, Expand and Schema must be safe for concurrent use.
 	Parallel int
 
 	expansions cache[expansion]
@@ -207,11 +207,11 @@ func (m *Reader) buildUnit(u gitrepo.Unit, e expansion, store string, schemaOf d
 	var problems []desired.Problem
 	decode := func() (bug error) {
 		defer condition.Recover(&bug) // manifests are untrusted, and a panic on one must not stop the service
-		clusters, problems = desired.BuildChecked(store, files, schemaOf, m.Judge)
+		clusters, problems = desired.BuildChecked(store, files, schemaOf, m.Validate)
 		return nil
 	}
 	if bug := decode(); bug != nil {
-		u.Refused = append(u.Refused, gitrepo.Refused{Path: u.Path, Reason: bug.Error()})
+		u.Refused = append(u.Refused, gitrepo.UnreadablePath{Path: u.Path, Reason: bug.Error()})
 	}
 	for _, r := range u.Refused {
 		problems = append(problems, desired.Problem{File: name(r.Path), Severity: desired.Error, Message: r.Reason})

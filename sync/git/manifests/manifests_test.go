@@ -30,7 +30,7 @@ func TestNoManifestEndsTheService(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			units, err := (&manifests.Reader{Repository: c.text, Judge: c.judge}).At("c0ffee", "s3://state")
+			units, err := (&manifests.Reader{Repository: c.text, Validate: c.judge}).At("c0ffee", "s3://state")
 			if problems := units["ha"].Errors(); err != nil || len(problems) == 0 || strings.Contains(problems[0].Message, ".go:") != c.bug {
 				t.Errorf("the problems are %v, and the error is %v", problems, err)
 			}

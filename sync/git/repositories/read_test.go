@@ -55,7 +55,7 @@ func TestTheFileSaysEverythingOfEachRepository(t *testing.T) {
 			Host: host.Config{Kind: host.Gitea, URL: "https://git.example.com", TokenFile: "/secrets/token"},
 		},
 	}
-	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(gitrepo.Auth{}, "Ask")); diff != "" {
+	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(gitrepo.Auth{}, "GetCredentials")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

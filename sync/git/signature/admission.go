@@ -21,7 +21,7 @@ type HistoryReader interface {
 
 // A Verifier decides whether the head of a branch may be applied, using the signature policy of the last applied commit.
 type Verifier struct {
-	Histories HistoryReader
+	History HistoryReader
 	// Units lists the clusters of a commit, so that a change of a shared file counts as a change of each that uses it. It may be nil.
 	Units  func(commit string) (gitrepo.Listing, error)
 	Anchor *Anchor
@@ -64,7 +64,7 @@ func (v Verifier) Admit(head string) (Admission, error) {
 
 // checkHistory checks the commits after last, up to head, against the policy of last. next is the policy at head.
 func (v Verifier) checkHistory(last, head string, next Policy) (Admission, error) {
-	history, err := v.Histories.Since(last, head)
+	history, err := v.History.Since(last, head)
 	if errors.Is(err, gitrepo.ErrTooLarge) {
 		return Admission{InForce: true, Verdict: Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", shortHash(head), "why", err)}}, nil
 	}
@@ -76,13 +76,13 @@ func (v Verifier) checkHistory(last, head string, next Policy) (Admission, error
 		return a, nil
 	}
 	policy := LostPolicy() // after a force-push, the last applied commit may be gone
-	if history.Descends {
+	if history.IsDescendant {
 		if policy, err = v.readTrustedPolicy(last); err != nil {
 			return Admission{}, err
 		}
 		a.InForce = policy.InForce() // a commit that an operator pinned as trusted may have no policy
 	}
-	if history.Descends && policy.InForce() {
+	if history.IsDescendant && policy.InForce() {
 		if err := v.addDependents(history.Additions, last, head); errors.Is(err, gitrepo.ErrTooLarge) {
 			a.Verdict = Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.SignaturesUnchecked, "commit", shortHash(head), "why", err)}
 			return a, nil
@@ -132,7 +132,7 @@ func (v Verifier) readTrustedPolicy(commit string) (Policy, error) {
 
 // readPolicy returns the signature policy of a commit. If the policy is invalid, it returns a description of the problem.
 func (v Verifier) readPolicy(commit string) (Policy, string, error) {
-	data, err := v.Histories.File(commit, File)
+	data, err := v.History.File(commit, File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Policy{}, "", nil
 	}
@@ -142,7 +142,7 @@ func (v Verifier) readPolicy(commit string) (Policy, string, error) {
 	if err != nil {
 		return Policy{}, "", err
 	}
-	policy, problems := Read(data, func(path string) ([]byte, error) { return v.Histories.File(commit, path) })
+	policy, problems := Read(data, func(path string) ([]byte, error) { return v.History.File(commit, path) })
 	if len(problems) > 0 {
 		return Policy{}, desired.SummarizeProblems(problems).Whole, nil
 	}

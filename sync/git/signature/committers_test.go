@@ -98,7 +98,7 @@ func (p *committers) restart() {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.trust = Verifier{Histories: p.repo, Anchor: anchor, Now: func() time.Time { return judgement }}
+	p.trust = Verifier{History: p.repo, Anchor: anchor, Now: func() time.Time { return judgement }}
 }
 
 // push lets the service check main.

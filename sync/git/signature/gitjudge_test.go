@@ -99,7 +99,7 @@ func TestGitAgreesAboutEverySignature(t *testing.T) {
 			}
 			for _, a := range history.Additions {
 				a.Paths = nil
-				ours := policy.VerifyHistory(before, a.Hash, gitrepo.History{Descends: true, Additions: []gitrepo.AddedCommit{a}}, next, judgement)
+				ours := policy.VerifyHistory(before, a.Hash, gitrepo.History{IsDescendant: true, Additions: []gitrepo.AddedCommit{a}}, next, judgement)
 				theirs := git.takes(a.Hash)
 				compared++
 				switch {

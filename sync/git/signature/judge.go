@@ -32,7 +32,7 @@ func (p Policy) VerifyHistory(applied, head string, history gitrepo.History, nex
 	if !p.InForce() {
 		return Verdict{}
 	}
-	if !history.Descends {
+	if !history.IsDescendant {
 		return Verdict{Refused: true, Commit: head, Reason: condition.Of(condition.TrustedCommitGone, "commit", shortHash(applied))}
 	}
 	for _, c := range history.Additions {

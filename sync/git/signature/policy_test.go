@@ -122,7 +122,7 @@ func TestPatternsAreOpenSSHs(t *testing.T) {
 }
 
 func TestALostPolicyAllowsNothing(t *testing.T) {
-	for _, push := range []gitrepo.History{{}, {Descends: true, Additions: []gitrepo.AddedCommit{{Hash: "a", Signature: sshArmorBegin}}}} {
+	for _, push := range []gitrepo.History{{}, {IsDescendant: true, Additions: []gitrepo.AddedCommit{{Hash: "a", Signature: sshArmorBegin}}}} {
 		if v := LostPolicy().VerifyHistory("", "a", push, Policy{}, time.Now()); !v.Refused {
 			t.Errorf("%+v is applied", push)
 		}
@@ -138,7 +138,7 @@ func FuzzSignatures(f *testing.F) {
 		f.Fatal(problems)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		v := p.VerifyHistory("", "", gitrepo.History{Descends: true, Additions: []gitrepo.AddedCommit{{Hash: strings.Repeat("a", 40), Signed: []byte("x"), Signature: text}}}, Policy{}, time.Now())
+		v := p.VerifyHistory("", "", gitrepo.History{IsDescendant: true, Additions: []gitrepo.AddedCommit{{Hash: strings.Repeat("a", 40), Signed: []byte("x"), Signature: text}}}, Policy{}, time.Now())
 		if !v.Refused {
 			t.Errorf("%q passes", text)
 		}

@@ -368,7 +368,7 @@ func commentCut(t *testing.T, g ground) {
 	h := g.open(t)
 	number, _ := g.propose(t, "bob", false, "cut.yaml")
 	body := "<details><summary>ha</summary>\n\n```\n" + strings.Repeat("+ subnet/us-east-1a.ha.example.com …\n", 30_000) + "```\n\n</details>\n"
-	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body, Full: "https://quorate.example.com/7"}); err != nil {
+	if err := h.UpsertComment(t.Context(), number, host.StickyComment{Name: "plan", Body: body, FullTextURL: "https://quorate.example.com/7"}); err != nil {
 		t.Fatal(err)
 	}
 	all := g.comments(t, number)

@@ -65,7 +65,7 @@ func TestGitHubAppFetchesAndPushesWithTokensThatLast(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	repo, err := gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir(), Auth: gitrepo.Auth{Ask: login}})
+	repo, err := gitrepo.Open(gitrepo.Config{URL: url, Dir: t.TempDir(), Auth: gitrepo.Auth{GetCredentials: login}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,8 +16,8 @@ type StickyComment struct {
 	Name string
 	// Body is Markdown. If it exceeds the host's limit, it is truncated at a line, with a note that says so.
 	Body string
-	// Full is the URL of the full text, linked if Body is truncated. It may be empty.
-	Full string
+	// FullTextURL is the URL of the full text, linked if Body is truncated. It may be empty.
+	FullTextURL string
 }
 
 // upsertComment creates or updates a sticky comment. It searches for the comment each time, because a user may have deleted
@@ -99,7 +99,7 @@ func (s StickyComment) render(limit int) (string, error) {
 	}
 	head := s.marker() + "\n"
 	body := strings.ReplaceAll(strings.ToValidUTF8(s.Body, "\uFFFD"), "\x00", "")
-	return head + truncateComment(body, limit-len(head), s.Full), nil
+	return head + truncateComment(body, limit-len(head), s.FullTextURL), nil
 }
 
 // truncateComment truncates body to limit bytes, with a note that links to fullURL if that is set.

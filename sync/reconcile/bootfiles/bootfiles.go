@@ -1,6 +1,6 @@
 // Package bootfiles computes the files that a cluster's instances boot from, and the contents of its state store.
 //
-// [Furnisher.Complete] runs between observing and planning. It has kops render the manifests (see desired/rendering) for the
+// [TopologyBuilder.Complete] runs between observing and planning. It has kops render the manifests (see desired/rendering) for the
 // current state of AWS and the state store. It adds launch template user data, state store files and secrets, and instance
 // policies to the desired state, and the store's current contents to the observed state. A value that is not known yet, such as
 // the address of a load balancer that does not exist, is marked as pending with a reason. The package is read-only.
@@ -78,7 +78,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 	if len(result.Problems) > 0 {
 		return c, state, newRefusal(c, result)
 	}
-	if slices.Contains(result.Unseen, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
+	if slices.Contains(result.MissingSecrets, caKeysetPath) && len(topology.ControlPlaneGroups(state.Topology)) > 0 {
 		return c, state, fmt.Errorf("%s has instances, and %s does not contain their keys: correct spec.configBase, because new keys would split the cluster", c.Name, c.ConfigBase)
 	}
 	zone, _ := state.Bindings.ID(topology.HostedZoneRef(c.Name))
@@ -101,7 +101,7 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 // observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
 func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
 	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates.
-	seen, err := replaceResources(c.Topology, append(r.unpublished, result.Unseen...))
+	seen, err := replaceResources(c.Topology, append(r.unpublished, result.MissingSecrets...))
 	if err == nil {
 		state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, seen, state)
 	}
@@ -125,7 +125,7 @@ func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, st
 // withMounts returns a copy that finds the cluster's keys and secrets at their default paths, even if the manifests store them
 // elsewhere.
 func (f TopologyBuilder) withMounts(c desired.Cluster) TopologyBuilder {
-	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, Elsewhere: c.CustomStores()}
+	f.Stores = kopsstore.Mounts{Stores: f.Stores, Base: c.ConfigBase, CustomStores: c.CustomStores()}
 	return f
 }
 
@@ -329,7 +329,7 @@ func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objec
 				return nil, err
 			}
 			files[o.Key] = string(public)
-		case o.Changed.After(config.Changed), slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
+		case o.LastModified.After(config.LastModified), slices.ContainsFunc(published, func(p kopsstore.Object) bool { return strings.HasPrefix(p.Key, anyVersion) }):
 			unpublished = append(unpublished, o.Key)
 		}
 	}
@@ -349,7 +349,7 @@ func (f TopologyBuilder) listPublished(ctx context.Context, c desired.Cluster) (
 func (f TopologyBuilder) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
 		request := c.SketchRequest(PlaceholderAccount) // the keys do not depend on AWS
-		request.Make = paths
+		request.Generate = paths
 		request.Environment = f.Environment
 		return f.Renderer.Keys(ctx, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	}

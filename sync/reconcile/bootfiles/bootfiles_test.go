@@ -23,7 +23,7 @@ import (
 type keyless struct{ Renderer }
 
 func (keyless) Render(context.Context, string, rendering.Request) (rendering.Result, error) {
-	return rendering.Result{Secrets: []string{caKeysetPath}, Unseen: []string{caKeysetPath}, Pending: "no keys"}, nil
+	return rendering.Result{Secrets: []string{caKeysetPath}, MissingSecrets: []string{caKeysetPath}, Pending: "no keys"}, nil
 }
 
 // A wrong spec.configBase would have new authorities made, and instances that trust nobody else.

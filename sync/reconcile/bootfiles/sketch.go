@@ -33,7 +33,7 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 }
 
 // readKopsVersion returns the state store's kops version file, keyed by its path. The version is empty if the store cannot be
-// read, which [Furnisher.Complete] reports later.
+// read, which [TopologyBuilder.Complete] reports later.
 func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster) map[string]string {
 	if f.Stores == nil {
 		return nil
@@ -46,7 +46,7 @@ func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster)
 	return map[string]string{topology.KopsVersionFile: string(text)}
 }
 
-// Sketch is like [Furnisher.Sketch], but needs neither AWS nor a state store.
+// Sketch is like [TopologyBuilder.Sketch], but needs neither AWS nor a state store.
 func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) (desired.Cluster, error) {
 	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.SketchRequest(account))
 }

@@ -32,7 +32,7 @@ type Applied struct {
 	Pruning string `json:"pruning,omitempty"`
 	// ByOperator is set if quorate apply wrote the record.
 	ByOperator bool `json:"byOperator,omitempty"`
-	// Topology is what the manifests asked for, as gzipped JSON. Hash is the SHA-256 of that JSON.
+	// Hash is the SHA-256 of the JSON in Topology. Topology is what the manifests asked for, as gzipped JSON.
 	Hash     string `json:"hash,omitempty"`
 	Topology []byte `json:"topology,omitempty"`
 	// AMIs has the AMI of each launch template. The topology may have only a name, which resolves to another AMI later.

@@ -40,8 +40,8 @@ const (
 // A Trace is the state of the CloudTrail search for a finding's cause. It outlives the finding, which may be corrected before
 // CloudTrail has the event.
 type Trace struct {
-	// Sort is the category of the finding. It determines which calls can have caused it.
-	Sort category `json:"category"`
+	// Category is the category of the finding. It determines which calls can have caused it.
+	Category category `json:"category"`
 	// Since is when the finding was first seen.
 	Since time.Time `json:"since"`
 	// IDs are the AWS identifiers to search for: the resource's own and, if it is gone or has no events of its own, its parents'.
@@ -169,7 +169,7 @@ func (h History) updatedTraces(findings []Finding, plan diff.Plan, ids topology.
 	for _, f := range findings {
 		t, known := h.Traces[f.key()]
 		if !known || !t.Since.Equal(f.Since) {
-			t = Trace{Sort: categoryOf(f), Since: f.Since, IDs: lookupIDs(f.Ref, plan, ids)}
+			t = Trace{Category: categoryOf(f), Since: f.Since, IDs: lookupIDs(f.Ref, plan, ids)}
 		}
 		traces[f.key()] = t
 	}
@@ -220,7 +220,7 @@ func (t Trace) findCause(events map[string][]Event) *Event {
 	var best *Event
 	for _, id := range t.IDs {
 		for _, e := range events[id] {
-			if e.At.After(t.Since) || !t.Sort.canBeCausedBy(e.Call) {
+			if e.At.After(t.Since) || !t.Category.canBeCausedBy(e.Call) {
 				continue
 			}
 			if best == nil || e.At.After(best.At) {

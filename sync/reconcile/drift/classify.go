@@ -19,7 +19,7 @@ type Input struct {
 	Have    topology.Topology
 	IDs     topology.Bindings
 	Plan    diff.Plan
-	// Replan computes the plan again, leaving the given parts as they are in AWS; see [diff.Policy.AsFound].
+	// Replan computes the plan again, leaving the given parts as they are in AWS; see [diff.Policy.KeptDrift].
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
 	// ImageName returns the name under which the current topologies refer to a launch template's AMI.
 	ImageName func(template topology.Ref, ami string) string
@@ -53,7 +53,7 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 type classifier struct {
 	Input
 	history History
-	// known is [Report.Known].
+	// known is [Report.PreviouslyApplied].
 	known bool
 	// changed are the parts that differ between the last applied manifests and these.
 	changed Parts
@@ -113,7 +113,7 @@ func (c *classifier) driftedDocuments(ref topology.Ref, applied topology.Topolog
 
 // splitPlan returns the plan without the drift that is only reported, and a report of all drift.
 func (c *classifier) splitPlan() (diff.Plan, Report) {
-	report := Report{Known: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
+	report := Report{PreviouslyApplied: c.known, Refused: c.known && len(c.Plan.Forbidden()) > 0}
 	reported := Parts{}
 	for _, change := range c.Plan.Changes {
 		found := c.findDrift(change)

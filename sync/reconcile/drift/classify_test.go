@@ -74,7 +74,7 @@ func TestACommitDecidesOnlyAboutWhatItChanges(t *testing.T) {
 				history.Applied, _ = Applied{Key: "earlier", Done: true}.withTopology(topologyWith(t, nil))
 			}
 			replan := func(asFound map[topology.Ref][]string) diff.Plan {
-				return diff.Policy{AsFound: asFound}.Between(want, have, nil)
+				return diff.Policy{KeptDrift: asFound}.Between(want, have, nil)
 			}
 			in := Input{
 				Cluster: desired.Cluster{Topology: want, Policy: desired.Policy{Drift: "report"}},
@@ -87,7 +87,7 @@ func TestACommitDecidesOnlyAboutWhatItChanges(t *testing.T) {
 			if applied, reported := listFields(plan.Changes), listFields(report.Blocked); !c.conflicts && (applied != c.applied || reported != c.reported) {
 				t.Errorf("applies %q and reports %q, want %q and %q", applied, reported, c.applied, c.reported)
 			}
-			in.Confirmations.Given = []string{report.Correct.ID}
+			in.Confirmations.ConfirmationIDs = []string{report.Correct.ID}
 			if plan, report = Classify(in, history); len(report.Blocked) > 0 || listFields(plan.Changes) != listFields(in.Plan.Changes) {
 				t.Errorf("with the confirmation it applies %q, and reports %q", listFields(plan.Changes), listFields(report.Blocked))
 			}

@@ -99,7 +99,7 @@ func TestWhatLeansOnABlockedChangeIsBlockedToo(t *testing.T) {
 func TestInstancesWhoseTimeHasComeHaveNotDrifted(t *testing.T) {
 	due := diff.Change{Ref: aGroup.Ref(), Effect: diff.Roll, Want: aGroup, Have: aGroup,
 		Fields: []diff.FieldChange{{Path: diff.InstancesField, Effect: diff.Roll}, {Path: "follows", Effect: diff.Roll}},
-		Old:    []diff.OldInstance{{Why: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
+		Old:    []diff.OldInstance{{Reason: "launched before 2026-11-21T11:00:00Z (quorate.dev/roll-at)"}}}
 	plan, report := classify(planOf(due), "report", History{}, noon)
 	if len(plan.Changes) != 1 || len(report.Findings) > 0 {
 		t.Errorf("left %q, found %+v", refs(plan.Changes), report.Findings)

@@ -58,10 +58,10 @@ const missing = "missing"
 
 // A Report is the drift in a plan.
 type Report struct {
-	// Known is set if the manifests had been fully applied before, and no correction is confirmed. The plan then has only
+	// PreviouslyApplied is set if the manifests had been fully applied before, and no correction is confirmed. The plan then has only
 	// corrections and routine replacements.
-	Known    bool
-	Findings []Finding
+	PreviouslyApplied bool
+	Findings          []Finding
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
 	// Correct is the request to correct all blocked drift. Overwrite is the request to correct only the drift that conflicts with

@@ -20,13 +20,13 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 	case len(r.Findings) == 0:
 		return commitstatus.Success, "no drift"
 	case r.Refused || slices.ContainsFunc(r.Findings, Finding.Blocked):
-		return commitstatus.Failure, commitstatus.Describe(r.Why(cluster))
+		return commitstatus.Failure, commitstatus.Describe(r.Condition(cluster))
 	}
-	return commitstatus.Pending, commitstatus.Describe(r.Why(cluster))
+	return commitstatus.Pending, commitstatus.Describe(r.Condition(cluster))
 }
 
-// Why returns the condition for a report that has findings. The most severe finding determines its code.
-func (r Report) Why(cluster string) condition.Condition {
+// Condition returns the condition for a report that has findings. The most severe finding determines its code.
+func (r Report) Condition(cluster string) condition.Condition {
 	var names, rules, services []string
 	for _, f := range r.byUrgency() {
 		names = append(names, f.shortName(cluster))

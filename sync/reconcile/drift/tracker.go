@@ -91,7 +91,7 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 
 // RecordStart saves the evaluated manifests and their pending parts. It must be called before the plan is applied.
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
-	return t.saveApplied(ctx, Applied{Done: report.Known, Pending: report.pending}, now)
+	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Pending: report.pending}, now)
 }
 
 // RecordDone saves that the evaluated manifests are fully applied, apart from drift that is only reported.

@@ -20,15 +20,15 @@ import (
 type Checker struct {
 	// Account returns the ID of the AWS account that the credentials belong to.
 	Account func(ctx context.Context) (string, error)
-	// Gone requests a resource by its ID, and reports whether it no longer exists; see [actual.IsResourceGone].
-	Gone func(ctx context.Context, id string) (bool, error)
+	// IsResourceGone requests a resource by its ID, and reports whether it no longer exists; see [actual.IsResourceGone].
+	IsResourceGone func(ctx context.Context, id string) (bool, error)
 	// Stores opens kops state stores. Store opens the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
 	Store  func(context.Context, desired.Cluster) (*state.Store, error)
 	// ManagedClaims returns the claims of the service's other clusters. It is nil for a command.
 	ManagedClaims func() []desired.Claims
-	// Audited returns the identity from the audit log. It is nil for a command without a repository.
-	Audited func(ctx context.Context, cluster string) (Identity, error)
+	// AuditedIdentity returns the identity from the audit log. It is nil for a command without a repository.
+	AuditedIdentity func(ctx context.Context, cluster string) (Identity, error)
 
 	prefetched func() (stored Identity, found bool, err error)
 }
@@ -221,7 +221,7 @@ func (k *Checker) findLostVolume(ctx context.Context, c desired.Cluster, state a
 // resource's tags were removed.
 func (k *Checker) proveGone(ctx context.Context, ids ...string) error {
 	for _, id := range ids {
-		gone, err := k.Gone(ctx, id)
+		gone, err := k.IsResourceGone(ctx, id)
 		if err != nil {
 			return err
 		}

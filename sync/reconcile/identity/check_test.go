@@ -95,13 +95,13 @@ func (w *world) Open(ctx context.Context, url string) (kopsstore.Store, error) {
 func (w *world) reconcile() (refused []string, err error) {
 	w.t.Helper()
 	k := &Checker{
-		Account: func(context.Context) (string, error) { return w.account, nil },
-		Gone:    func(_ context.Context, id string) (bool, error) { return !w.has[id], nil },
-		Stores:  w,
+		Account:        func(context.Context) (string, error) { return w.account, nil },
+		IsResourceGone: func(_ context.Context, id string) (bool, error) { return !w.has[id], nil },
+		Stores:         w,
 		Store: func(context.Context, desired.Cluster) (*state.Store, error) {
 			return state.New(files{w: w}, name+"/"), nil
 		},
-		Audited: func(context.Context, string) (Identity, error) { return w.trail, nil },
+		AuditedIdentity: func(context.Context, string) (Identity, error) { return w.trail, nil },
 	}
 	var shown []topology.Resource
 	for ref := range w.shows {

@@ -24,8 +24,8 @@ const SettingsDocument = "settings.json"
 type Survey struct {
 	// New are the claims that the manifests in the cluster's state store do not make yet.
 	New []desired.Claim
-	// Holders are the other clusters that already have one of the new claims.
-	Holders []desired.Claims
+	// OtherClaimants are the other clusters that already have one of the new claims.
+	OtherClaimants []desired.Claims
 }
 
 // CheckClaims returns an error with [condition.ClaimConflict] if the cluster newly claims something that belongs to another
@@ -45,7 +45,7 @@ func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 // Check is [Checker.CheckClaims] without I/O. managed are the claims of the service's clusters. The error names the other cluster
 // only if it is one of those.
 func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
-	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.Holders))
+	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.OtherClaimants))
 	if !found {
 		return nil
 	}
@@ -92,7 +92,7 @@ func (k *Checker) SurveyClaims(ctx context.Context, c desired.Cluster) (Survey, 
 		return k.completeHolder(ctx, c, folder, other, survey.New), err
 	})
 	neighbors = append(neighbors, stored)
-	survey.Holders = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || n.Cluster == "" && n.Items[0].Value == own })
+	survey.OtherClaimants = slices.DeleteFunc(neighbors, func(n desired.Claims) bool { return len(n.Items) == 0 || n.Cluster == "" && n.Items[0].Value == own })
 	return survey, err
 }
 

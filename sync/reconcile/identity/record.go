@@ -77,8 +77,8 @@ func (k *Checker) loadRecord(ctx context.Context, c desired.Cluster, observed Id
 		r.Identity = stored
 		r.stored = &stored
 		r.Recreated = r.Recreated || r.Account == "" // a deletion leaves an empty record
-	case k.Audited != nil && observed.VPC == "":
-		r.Identity, err = k.Audited(ctx, c.Name)
+	case k.AuditedIdentity != nil && observed.VPC == "":
+		r.Identity, err = k.AuditedIdentity(ctx, c.Name)
 	}
 	return r, err
 }

@@ -1,11 +1,11 @@
 // Package lease ensures that only one process changes a cluster at a time.
 //
-// A lease is a small object that every such process can read and write. [Take] claims it with a conditional write, and renews it
+// A lease is a small object that every such process can read and write. [Acquire] claims it with a conditional write, and renews it
 // until [Lease.Release]. A process may take over a lease that it has seen unchanged for the whole lease duration. It measures
 // that with its own clock, so clocks are never compared. The holder stops writing well before then: every mutating call must go
-// through [Lease.Guard] and end by [Lease.Until].
+// through [Lease.Guard] and end by [Lease.Deadline].
 //
-// Start with [Take]. record.go defines the object's content. The caller decides where the object is stored.
+// Start with [Acquire]. record.go defines the object's content. The caller decides where the object is stored.
 package lease
 
 import (
@@ -49,24 +49,24 @@ type Object interface {
 
 // A Claim is a request for a lease.
 type Claim struct {
-	// Of names what is leased, such as a cluster. It is used in error messages.
-	Of     string
-	Holder Holder
+	// Subject names what is leased, such as a cluster. It is used in error messages.
+	Subject string
+	Holder  Holder
 	// Commit is the commit to apply, and Source is the Git source that the service follows. An empty field keeps the previous
 	// holder's value.
 	Commit, Source string
-	// Under, if set, is the parent lease: that of the leader among several replicas. This lease is valid only while the parent
+	// Parent, if set, is the parent lease: that of the leader among several replicas. This lease is valid only while the parent
 	// is. A replica that has taken over the parent may take this lease immediately.
-	Under *Lease
-	// Time is the lease duration. Zero means [DefaultDuration]. Only simulations, in which time runs faster, use a shorter one.
-	Time time.Duration
-	Now  func() time.Time // nil means time.Now
+	Parent *Lease
+	// Duration is the lease duration. Zero means [DefaultDuration]. Only simulations, in which time runs faster, use a shorter one.
+	Duration time.Duration
+	Now      func() time.Time // nil means time.Now
 	// Admit, if set, is called with the previous record before that is overwritten. If it returns an error, the lease is not
 	// taken.
 	Admit func(ctx context.Context, before Record) error
-	// Waits, if set, is called repeatedly while Take waits, with the current record and the time at which it expires unless
+	// OnWait, if set, is called repeatedly while Acquire waits, with the current record and the time at which it expires unless
 	// renewed.
-	Waits func(held Record, end time.Time)
+	OnWait func(held Record, end time.Time)
 }
 
 // A Lease is the right to change one cluster. Its methods may be called from many goroutines.
@@ -93,18 +93,18 @@ type Lease struct {
 	renewErr, endErr error
 }
 
-// Take acquires the lease, and renews it in the background. If another process has it, Take waits until that process renews it,
-// and then returns [ErrHeld], or until it expires. Take also waits if the holder is known to be dead, such as an earlier run of
+// Acquire takes the lease, and renews it in the background. If another process has it, Acquire waits until that process renews it,
+// and then returns [ErrHeld], or until it expires. Acquire also waits if the holder is known to be dead, such as an earlier run of
 // this process, because a call from that holder may still be on its way to AWS.
-func Take(ctx context.Context, object Object, c Claim) (*Lease, error) {
+func Acquire(ctx context.Context, object Object, c Claim) (*Lease, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	c.Time = cmp.Or(c.Time, DefaultDuration)
+	c.Duration = cmp.Or(c.Duration, DefaultDuration)
 	l := &Lease{claim: c, object: object, id: rand.Text(), renewalDone: make(chan struct{}), lost: make(chan struct{})}
-	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Time.Seconds()}
-	if c.Under != nil {
-		l.record.Under = c.Under.ID()
+	l.record = Record{ID: l.id, Holder: c.Holder, Commit: c.Commit, Since: c.Now().UTC().Round(time.Second), Seconds: c.Duration.Seconds()}
+	if c.Parent != nil {
+		l.record.Parent = c.Parent.ID()
 	}
 	if err := l.acquire(ctx); err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (l *Lease) acquire(ctx context.Context) error {
 	for {
 		current, tag, err := readRecord(ctx, l.object)
 		if err != nil {
-			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Of, err)
+			return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, err)
 		}
 		now := l.claim.Now()
 		renewed := tag != lastTag && !unchangedSince.IsZero()
@@ -131,7 +131,7 @@ func (l *Lease) acquire(ctx context.Context) error {
 			unchangedSince = now
 		}
 		switch {
-		case current.Free, l.isFromPreviousLeader(current), now.Sub(unchangedSince) >= current.duration():
+		case current.Released, l.isFromPreviousLeader(current), now.Sub(unchangedSince) >= current.duration():
 			err := l.takeOver(ctx, current, tag)
 			if _, lostRace := errors.AsType[*HeldError](err); !lostRace {
 				return err
@@ -140,8 +140,8 @@ func (l *Lease) acquire(ctx context.Context) error {
 		case renewed:
 			return newHeldError(current)
 		default:
-			if l.claim.Waits != nil {
-				l.claim.Waits(current, unchangedSince.Add(current.duration()))
+			if l.claim.OnWait != nil {
+				l.claim.OnWait(current, unchangedSince.Add(current.duration()))
 			}
 			if err := sleep(ctx, min(current.duration()/pollsPerDuration, current.duration()-now.Sub(unchangedSince))); err != nil {
 				return err
@@ -163,7 +163,7 @@ func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error
 	l.record.Source = cmp.Or(l.claim.Source, previous.Source)
 	// The previous holder released the lease before its calls had settled. Carry their time over, so that the next holder also waits
 	// for them even if this one makes no calls.
-	if previous.Free && !previous.Settled {
+	if previous.Released && !previous.Settled {
 		l.lastCall = previous.Renewed.Add(time.Second / 2) // Renewed is rounded to seconds, and only valid if it is from our clock
 		if previous.Holder != l.claim.Holder {
 			l.lastCall = l.claim.Now()
@@ -172,11 +172,11 @@ func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error
 	}
 	// The previous leader may have released the parent lease right after its last call, so wait as long as the parent does. If
 	// that lease expired instead, all calls have settled.
-	if l.isFromPreviousLeader(previous) && (!previous.Free || !l.claim.Under.before.Free) {
-		l.settledAt = l.claim.Under.settledAt
+	if l.isFromPreviousLeader(previous) && (!previous.Released || !l.claim.Parent.before.Released) {
+		l.settledAt = l.claim.Parent.settledAt
 		l.lastCall = l.settledAt.Add(-l.settleDuration())
 	}
-	return l.write(ctx, l.claim.Time/renewalsPerDuration, func(*Record) {})
+	return l.write(ctx, l.claim.Duration/renewalsPerDuration, func(*Record) {})
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
@@ -190,18 +190,18 @@ func sleep(ctx context.Context, d time.Duration) error {
 
 // isFromPreviousLeader reports whether the record was written under the parent lease that our leader has since taken over.
 func (l *Lease) isFromPreviousLeader(r Record) bool {
-	return l.claim.Under != nil && r.Under != "" && r.Under == l.claim.Under.before.ID
+	return l.claim.Parent != nil && r.Parent != "" && r.Parent == l.claim.Parent.before.ID
 }
 
 // renewLoop renews the lease until it is released or lost.
 func (l *Lease) renewLoop(ctx context.Context) {
 	defer close(l.renewalDone)
-	for pause := l.claim.Time / renewalsPerDuration; ; {
+	for pause := l.claim.Duration / renewalsPerDuration; ; {
 		if sleep(ctx, pause) != nil {
 			return
 		}
-		pause = l.claim.Time / renewalsPerDuration
-		err := l.write(ctx, l.claim.Time/pollsPerDuration, func(*Record) {})
+		pause = l.claim.Duration / renewalsPerDuration
+		err := l.write(ctx, l.claim.Duration/pollsPerDuration, func(*Record) {})
 		l.mu.Lock()
 		l.renewErr = err
 		if errors.Is(err, ErrHeld) {
@@ -214,7 +214,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			pause = l.claim.Time / retriesPerDuration
+			pause = l.claim.Duration / retriesPerDuration
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 			current, currentTag, readErr := readRecord(ctx, l.object)
 			switch {
 			case readErr != nil:
-				return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Of, readErr)
+				return fmt.Errorf("the lease of %s cannot be read: %w", l.claim.Subject, readErr)
 			case current.ID != next.ID:
 				return newHeldError(current)
 			case current.Count != next.Count: // an earlier write of ours arrived; retry with its tag
@@ -254,7 +254,7 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 			err = nil
 		}
 		if err != nil {
-			return fmt.Errorf("the lease of %s cannot be written: %w", l.claim.Of, err)
+			return fmt.Errorf("the lease of %s cannot be written: %w", l.claim.Subject, err)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -267,26 +267,26 @@ func (l *Lease) write(ctx context.Context, limit time.Duration, change func(*Rec
 }
 
 // settleDuration returns how long AWS may take to show a write.
-func (l *Lease) settleDuration() time.Duration { return l.claim.Time * settleFifths / 5 }
+func (l *Lease) settleDuration() time.Duration { return l.claim.Duration * settleFifths / 5 }
 
 // remaining returns for how much longer mutating calls may be made. It checks both the monotonic clock and the wall clock,
 // because the monotonic clock stops while the host sleeps. The caller must hold l.mu.
 func (l *Lease) remaining() time.Duration {
 	now := l.claim.Now()
 	elapsed := max(now.Sub(l.lastWrite), now.Round(0).Sub(l.lastWrite.Round(0)))
-	return l.claim.Time - l.settleDuration() - elapsed
+	return l.claim.Duration - l.settleDuration() - elapsed
 }
 
-// Until returns the deadline for calls that start now. It is in the past if the lease or its parent is lost.
-func (l *Lease) Until() time.Time {
+// Deadline returns the deadline for calls that start now. It is in the past if the lease or its parent is lost.
+func (l *Lease) Deadline() time.Time {
 	l.mu.Lock()
 	until := time.Now().Add(l.remaining())
 	if l.endErr != nil {
 		until = time.Time{}
 	}
 	l.mu.Unlock()
-	if l.claim.Under != nil {
-		if parent := l.claim.Under.Until(); parent.Before(until) {
+	if l.claim.Parent != nil {
+		if parent := l.claim.Parent.Deadline(); parent.Before(until) {
 			return parent
 		}
 	}
@@ -296,8 +296,8 @@ func (l *Lease) Until() time.Time {
 // Guard returns an error if the operation must not be sent, because the lease is lost or was not renewed in time. Otherwise it
 // records the time of the call, so that the next holder can wait for it to settle.
 func (l *Lease) Guard(ctx context.Context, operation string) error {
-	if l.claim.Under != nil {
-		if err := l.claim.Under.Guard(ctx, operation); err != nil {
+	if l.claim.Parent != nil {
+		if err := l.claim.Parent.Guard(ctx, operation); err != nil {
 			return err
 		}
 	}
@@ -305,18 +305,18 @@ func (l *Lease) Guard(ctx context.Context, operation string) error {
 	defer l.mu.Unlock()
 	switch {
 	case l.endErr != nil:
-		return fmt.Errorf("%s was not sent, because the lease of %s is lost: %w", operation, l.claim.Of, l.endErr)
+		return fmt.Errorf("%s was not sent, because the lease of %s is lost: %w", operation, l.claim.Subject, l.endErr)
 	case l.remaining() <= 0 && l.renewErr != nil:
-		return fmt.Errorf("%s was not sent, because the lease of %s could not be renewed: %w", operation, l.claim.Of, l.renewErr)
+		return fmt.Errorf("%s was not sent, because the lease of %s could not be renewed: %w", operation, l.claim.Subject, l.renewErr)
 	case l.remaining() <= 0:
-		return fmt.Errorf("%s was not sent, because the lease of %s was not renewed in time", operation, l.claim.Of)
+		return fmt.Errorf("%s was not sent, because the lease of %s was not renewed in time", operation, l.claim.Subject)
 	}
 	l.lastCall = l.claim.Now()
 	return nil
 }
 
-// Settle waits until all writes of the previous holder are visible in AWS.
-func (l *Lease) Settle(ctx context.Context) error {
+// WaitForPreviousWrites waits until all writes of the previous holder are visible in AWS.
+func (l *Lease) WaitForPreviousWrites(ctx context.Context) error {
 	return sleep(ctx, l.settledAt.Sub(l.claim.Now()))
 }
 
@@ -327,7 +327,7 @@ func (l *Lease) WaitUntilKnown(ctx context.Context) {
 		l.mu.Lock()
 		known := l.remaining() > 0 || l.renewErr != nil || l.endErr != nil
 		l.mu.Unlock()
-		if known || sleep(ctx, l.claim.Time/100) != nil {
+		if known || sleep(ctx, l.claim.Duration/100) != nil {
 			return
 		}
 	}
@@ -366,8 +366,8 @@ func (l *Lease) Release(ctx context.Context) error {
 	if endErr != nil {
 		return nil //nolint:nilerr // the lease is already lost or released
 	}
-	err := l.write(context.WithoutCancel(ctx), l.claim.Time/renewalsPerDuration, func(r *Record) {
-		r.Free = true
+	err := l.write(context.WithoutCancel(ctx), l.claim.Duration/renewalsPerDuration, func(r *Record) {
+		r.Released = true
 		r.Settled = settled
 	})
 	if errors.Is(err, ErrHeld) {

@@ -70,14 +70,14 @@ func (s *shelf) goAway(away bool) {
 // by is the claim of a process whose clock is wrong by so much.
 func by(process int, wrong time.Duration) Claim {
 	return Claim{
-		Of: "ha.example.com", Holder: Holder{Service: "quorate run", Host: "here", Process: process}, Commit: "0123456789abcdef",
+		Subject: "ha.example.com", Holder: Holder{Service: "quorate run", Host: "here", Process: process}, Commit: "0123456789abcdef",
 		Now: func() time.Time { return time.Now().Add(wrong) },
 	}
 }
 
 func take(t *testing.T, at Object, c Claim) *Lease {
 	t.Helper()
-	l, err := Take(t.Context(), at, c)
+	l, err := Acquire(t.Context(), at, c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		at := &shelf{}
 		first := take(t, at, by(1, 0))
-		_, err := Take(t.Context(), at, by(2, 0))
+		_, err := Acquire(t.Context(), at, by(2, 0))
 		if !errors.Is(err, ErrHeld) || !strings.Contains(err.Error(), "quorate run on here (process 1) holds the lease since 2000-01-01T00:00:00Z, for commit 0123456789") {
 			t.Errorf("a second one got %v", err)
 		}
@@ -116,16 +116,16 @@ func TestOnlyOneHoldsTheLeaseUntilItIsGivenBack(t *testing.T) {
 			if err := first.Guard(t.Context(), "CreateVpc"); err != nil {
 				t.Fatalf("the holder is stopped: %v", err)
 			}
-			if left := time.Until(first.Until()); left < DefaultDuration-first.settleDuration()-DefaultDuration/renewalsPerDuration || left > DefaultDuration-first.settleDuration() {
+			if left := time.Until(first.Deadline()); left < DefaultDuration-first.settleDuration()-DefaultDuration/renewalsPerDuration || left > DefaultDuration-first.settleDuration() {
 				t.Fatalf("a call has %s", left)
 			}
 		}
 		release(t, first)
-		if err := first.Guard(t.Context(), "CreateVpc"); err == nil || first.Until().After(time.Now()) {
+		if err := first.Guard(t.Context(), "CreateVpc"); err == nil || first.Deadline().After(time.Now()) {
 			t.Error("a call goes out although the lease was given back")
 		}
 		second := take(t, at, by(2, 0))
-		if p, err := Observe(t.Context(), at); err != nil || p.Free || p.Holder.Process != 2 {
+		if p, err := Observe(t.Context(), at); err != nil || p.Released || p.Holder.Process != 2 {
 			t.Errorf("the lease says %+v: %v", p, err)
 		}
 		release(t, second)
@@ -138,10 +138,10 @@ func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.
 			inTime(t, func(t *testing.T) {
 				at := &shelf{}
 				dead := take(t, at, by(1, 0))
-				last := dead.Until()
+				last := dead.Deadline()
 				dead.die()
 				c, end := by(2, wrong), time.Time{}
-				c.Waits = func(held Record, until time.Time) {
+				c.OnWait = func(held Record, until time.Time) {
 					if end = until; held.Holder.Process != 1 {
 						t.Errorf("it waits for %s", held)
 					}
@@ -153,7 +153,7 @@ func TestWhoDiedOrWasStoppedIsFollowedAfterItsTimeAndDoesNothingMore(t *testing.
 				if waited := time.Since(last); waited < dead.settleDuration() || waited > dead.settleDuration()+time.Second {
 					t.Errorf("it was taken over %s after its last call could end", waited)
 				}
-				if err := dead.Guard(t.Context(), "CreateVpc"); err == nil || dead.Until().After(time.Now()) {
+				if err := dead.Guard(t.Context(), "CreateVpc"); err == nil || dead.Deadline().After(time.Now()) {
 					t.Error("one who was stopped goes on where he was")
 				}
 				release(t, dead)
@@ -175,7 +175,7 @@ func TestWithoutTheBucketNothingIsChangedAndAfterwardsItGoesOn(t *testing.T) {
 		if err := l.Guard(t.Context(), "CreateVpc"); !errors.Is(err, errAway) || errors.Is(err, ErrHeld) {
 			t.Errorf("a call goes out, or is not explained: %v", err)
 		}
-		if _, err := Take(t.Context(), at, by(2, 0)); !errors.Is(err, errAway) {
+		if _, err := Acquire(t.Context(), at, by(2, 0)); !errors.Is(err, errAway) {
 			t.Errorf("somebody else got %v", err)
 		}
 		at.goAway(false)
@@ -201,7 +201,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 			t.Errorf("a call goes out: %v", err)
 		}
 		release(t, first)
-		if p, err := Observe(t.Context(), at); p.ID != "second" || p.Free || err != nil {
+		if p, err := Observe(t.Context(), at); p.ID != "second" || p.Released || err != nil {
 			t.Errorf("the lease of another was given back: %+v %v", p, err)
 		}
 	})
@@ -210,7 +210,7 @@ func TestOneWhoWasFollowedMeanwhileHearsOfIt(t *testing.T) {
 func TestAnAnswerThatWasLostIsNotTakenForAnotherProcess(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		at := &shelf{lose: 1}
-		if _, err := Take(t.Context(), at, by(1, 0)); !errors.Is(err, errAway) {
+		if _, err := Acquire(t.Context(), at, by(1, 0)); !errors.Is(err, errAway) {
 			t.Fatal(err)
 		}
 		l := take(t, at, by(1, 0)) // that it was ours once nobody can know any more
@@ -235,13 +235,13 @@ func TestALeaseOfAServiceEndsWithItsLeadership(t *testing.T) {
 		lead, at := &shelf{}, &shelf{}
 		under := func(process int, leader *Lease) Claim {
 			c := by(process, 0)
-			c.Under = leader
+			c.Parent = leader
 			return c
 		}
 		first := take(t, lead, by(1, 0))
 		held := take(t, at, under(1, first))
 		first.die()
-		if time.Sleep(DefaultDuration); held.Guard(t.Context(), "CreateVpc") == nil || held.Until().After(time.Now()) {
+		if time.Sleep(DefaultDuration); held.Guard(t.Context(), "CreateVpc") == nil || held.Deadline().After(time.Now()) {
 			t.Error("a call goes out although somebody else may lead")
 		}
 		second := take(t, lead, by(2, 0))
@@ -260,21 +260,21 @@ func TestAnHeirWaitsUntilItSeesWhatALeaderDidThatEndedInPeace(t *testing.T) {
 	inTime(t, func(t *testing.T) {
 		lead, at := &shelf{}, &shelf{}
 		one, two := by(1, 0), by(2, 0)
-		one.Under = take(t, lead, by(1, 0))
+		one.Parent = take(t, lead, by(1, 0))
 		held := take(t, at, one)
 		if err := held.Guard(t.Context(), "CreateVpc"); err != nil {
 			t.Fatal(err)
 		}
 		began := time.Now()
 		held.die() // it could not be given back
-		release(t, one.Under)
-		two.Under = take(t, lead, by(2, 0))
+		release(t, one.Parent)
+		two.Parent = take(t, lead, by(2, 0))
 		heir := take(t, at, two)
-		if err := heir.Settle(t.Context()); err != nil || time.Since(began) != heir.settleDuration() {
+		if err := heir.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != heir.settleDuration() {
 			t.Errorf("it goes on after %s: %v", time.Since(began), err)
 		}
 		release(t, heir)
-		release(t, two.Under)
+		release(t, two.Parent)
 	})
 }
 
@@ -283,7 +283,7 @@ func TestTheNextHolderWaitsUntilItSeesWhatWasDone(t *testing.T) {
 		at := &shelf{}
 		settle := func(l *Lease) time.Duration {
 			began := time.Now()
-			if err := l.Settle(t.Context()); err != nil {
+			if err := l.WaitForPreviousWrites(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			return time.Since(began)
@@ -346,7 +346,7 @@ func TestAComputerThatSleptAsksBeforeItGoesOn(t *testing.T) {
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(slept.Load())) }
 		l := take(t, at, c)
 		slept.Store(int64(time.Hour)) // its timers do not know
-		if err := l.Guard(t.Context(), "CreateVpc"); err == nil || l.Until().After(time.Now()) {
+		if err := l.Guard(t.Context(), "CreateVpc"); err == nil || l.Deadline().After(time.Now()) {
 			t.Error("a call goes out after an hour without a renewal")
 		}
 		time.Sleep(DefaultDuration / renewalsPerDuration)

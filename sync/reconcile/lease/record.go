@@ -39,11 +39,11 @@ type Record struct {
 	Source string `json:"source,omitempty"`
 	// Seconds is the lease duration.
 	Seconds float64 `json:"seconds"`
-	// Under is the ID of the parent lease; see [Claim.Under].
-	Under string `json:"parent,omitempty"`
-	// Free is set if the lease was released. Settled is set if all of the holder's writes were visible in AWS by then.
-	Free    bool `json:"released,omitempty"`
-	Settled bool `json:"settled,omitempty"`
+	// Parent is the ID of the parent lease; see [Claim.Parent].
+	Parent string `json:"parent,omitempty"`
+	// Released is set if the lease was released. Settled is set if all of the holder's writes were visible in AWS by then.
+	Released bool `json:"released,omitempty"`
+	Settled  bool `json:"settled,omitempty"`
 }
 
 // String says who has held the lease since when, and for which commit.
@@ -85,7 +85,7 @@ func Observe(ctx context.Context, object Object) (Record, error) {
 func readRecord(ctx context.Context, object Object) (Record, string, error) {
 	data, tag, err := object.Read(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Record{Free: true, Settled: true}, "", nil
+		return Record{Released: true, Settled: true}, "", nil
 	}
 	if err != nil {
 		return Record{}, "", err

@@ -26,7 +26,7 @@ func TestOfTwoProcessesThatFindTheLeaseFreeOnlyTheFirstWriterGetsIt(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		at := &shelf{}
 		var winner *Lease
-		_, err := Take(t.Context(), route{at, func(write func() (string, error)) (string, error) {
+		_, err := Acquire(t.Context(), route{at, func(write func() (string, error)) (string, error) {
 			winner = take(t, at, by(2, 0))
 			return write()
 		}}, by(1, 0))
@@ -50,8 +50,8 @@ func TestTheHoldersTimeRunsFromWhenItSentTheWrite(t *testing.T) {
 		}}, by(1, 0))
 		l.die()
 		time.Sleep(time.Until(sent.Add(12*time.Second - time.Millisecond)))
-		if err := l.Guard(t.Context(), "CreateVpc"); err != nil || l.Until().Sub(sent) != 12*time.Second {
-			t.Errorf("calls end after %s (%v), want 12s", l.Until().Sub(sent), err)
+		if err := l.Guard(t.Context(), "CreateVpc"); err != nil || l.Deadline().Sub(sent) != 12*time.Second {
+			t.Errorf("calls end after %s (%v), want 12s", l.Deadline().Sub(sent), err)
 		}
 		if time.Sleep(time.Millisecond); l.Guard(t.Context(), "CreateVpc") == nil {
 			t.Error("a call goes out after 12s")
@@ -70,13 +70,13 @@ func TestAStoredLeaseLastsAsLongAsItSays(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, began := by(1, 0), time.Now()
-			c.Under = take(t, &shelf{}, c)
+			c.Parent = take(t, &shelf{}, c)
 			l := take(t, &shelf{data: []byte(stored)}, c)
-			if err := l.Settle(t.Context()); err != nil || time.Since(began) != want {
+			if err := l.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != want {
 				t.Errorf("%s: work begins after %s (%v), want %s", stored, time.Since(began), err, want)
 			}
 			release(t, l)
-			release(t, c.Under)
+			release(t, c.Parent)
 		})
 	}
 }
@@ -85,14 +85,14 @@ func TestCallsOfALeaderWhoseLeaseExpiredHaveSettled(t *testing.T) {
 	for leader, want := range map[string]time.Duration{`{"id":"old"}`: 0, `{"id":"old","released":true,"settled":true}`: 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			c := by(1, 0)
-			c.Under = take(t, &shelf{data: []byte(leader)}, c)
+			c.Parent = take(t, &shelf{data: []byte(leader)}, c)
 			began := time.Now()
 			l := take(t, &shelf{data: []byte(`{"id":"x","released":true,"parent":"old"}`)}, c)
-			if err := l.Settle(t.Context()); err != nil || time.Since(began) != want {
+			if err := l.WaitForPreviousWrites(t.Context()); err != nil || time.Since(began) != want {
 				t.Errorf("after %s: work begins after %s (%v), want %s", leader, time.Since(began), err, want)
 			}
 			release(t, l)
-			release(t, c.Under)
+			release(t, c.Parent)
 		})
 	}
 }
@@ -103,7 +103,7 @@ func TestALeaseIsNotOverwrittenIfItIsDamagedOrTheWaitIsCancelled(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			at := &shelf{data: []byte(stored)}
-			if _, err := Take(ctx, at, by(1, 0)); err == nil || !strings.Contains(err.Error(), says) || at.writes > 0 {
+			if _, err := Acquire(ctx, at, by(1, 0)); err == nil || !strings.Contains(err.Error(), says) || at.writes > 0 {
 				t.Errorf("%q: %d writes, and the error %v", stored, at.writes, err)
 			}
 		})
@@ -148,11 +148,11 @@ func TestCallsOfDifferentProcessesAreAlwaysEightSecondsApart(t *testing.T) {
 				processes.Go(func() {
 					for range 100 {
 						time.Sleep(time.Duration(rng.Int64N(int64(5 * time.Second))))
-						l, err := Take(t.Context(), network, by(process, time.Duration(process)*time.Hour))
+						l, err := Acquire(t.Context(), network, by(process, time.Duration(process)*time.Hour))
 						if err != nil {
 							continue
 						}
-						l.Settle(t.Context())
+						l.WaitForPreviousWrites(t.Context())
 						if rng.IntN(4) == 0 {
 							l.die() // it renews no more, but goes on trying to call
 						}
@@ -189,7 +189,7 @@ func TestAnIdleHolderInBetweenDoesNotShortenTheWaitAfterAChange(t *testing.T) {
 			time.Sleep(c.after)
 			release(t, take(t, at, by(c.idle, 0)))
 			l, began := take(t, at, by(3, 0)), time.Now()
-			if l.Settle(t.Context()); time.Since(began) != c.want {
+			if l.WaitForPreviousWrites(t.Context()); time.Since(began) != c.want {
 				t.Errorf("%s: the next holder waits %s, want %s", name, time.Since(began), c.want)
 			}
 			release(t, l)

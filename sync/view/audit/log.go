@@ -45,8 +45,8 @@ type Config struct {
 	Window *batch.Window
 	// Version is Quorate's version, and Holder is this replica's name as a lease holder. Both are copied into each record.
 	Version, Holder string
-	// Tampered is called when a record that this service pushed turns out to be deleted or edited.
-	Tampered func(Finding)
+	// OnTampered is called when a record that this service pushed turns out to be deleted or edited.
+	OnTampered func(Finding)
 	// OnPush, if set, is called after each attempt to push, with its error and the number of records that it could not push.
 	OnPush func(pending int, err error)
 	// Log reports records that were dropped; nil means slog's default.
@@ -337,7 +337,7 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 		return fmt.Errorf("%w: %w", ErrDeferred, err)
 	}
 	for _, f := range tampered {
-		l.cfg.Tampered(f)
+		l.cfg.OnTampered(f)
 	}
 	return l.markPushed(sent)
 }

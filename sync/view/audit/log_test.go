@@ -64,7 +64,7 @@ func (u upstream) log(dir, holder string, tampered func(audit.Finding)) *audit.L
 		tampered = func(audit.Finding) {}
 	}
 	l, err := audit.Open(audit.Config{
-		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", Tampered: tampered,
+		State: statetest.Document(u.t, filepath.Join(dir, "audit.json")), Holder: holder, Version: "1.0", OnTampered: tampered,
 		Write: func(ctx context.Context, change func(audit.Tree) error) error {
 			return repo.WriteNotes(ctx, audit.Ref, func(n *gitrepo.Notes) error { return change(n) })
 		},
@@ -95,9 +95,9 @@ func (u upstream) trail() audit.Trail {
 		u.t.Fatal(err)
 	}
 	for _, l := range losses {
-		trail.Losses = append(trail.Losses, audit.Loss(l))
+		trail.Losses = append(trail.Losses, audit.LostFile(l))
 	}
-	trail.Has = archive.HasCommit
+	trail.HasCommit = archive.HasCommit
 	return trail
 }
 

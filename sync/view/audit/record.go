@@ -94,11 +94,11 @@ type Record struct {
 	Code   string    `json:"code,omitempty"`   // condition code of Reason; see docs/reference/conditions.md
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended"`
-	// Steps are the steps that started. Behind counts the later steps that did not start. Omitted counts the steps that were
+	// Steps are the steps that started. StepsBehind counts the later steps that did not start. Omitted counts the steps that were
 	// dropped to limit the size of the record.
-	Steps   []Step `json:"steps,omitempty"`
-	Behind  int    `json:"stepsBehind,omitempty"`
-	Omitted int    `json:"stepsOmitted,omitempty"`
+	Steps       []Step `json:"steps,omitempty"`
+	StepsBehind int    `json:"stepsBehind,omitempty"`
+	Omitted     int    `json:"stepsOmitted,omitempty"`
 
 	Version string `json:"version,omitempty"` // version of Quorate
 	Holder  string `json:"holder,omitempty"`  // holder of the cluster's lease

@@ -17,13 +17,13 @@ type Trail struct {
 	// Notes are the texts of the Git notes, by commit hash.
 	Notes map[string]string
 	// Losses are the files that the history of the notes ref shows to have been deleted or changed.
-	Losses []Loss
-	// Has reports whether the clone holds a commit.
-	Has func(commit string) bool
+	Losses []LostFile
+	// HasCommit reports whether the clone holds a commit.
+	HasCommit func(commit string) bool
 }
 
-// A Loss is a file of the trail that a later commit of the notes ref deleted or changed.
-type Loss struct {
+// A LostFile is a file of the trail that a later commit of the notes ref deleted or changed.
+type LostFile struct {
 	Path    string
 	Changed bool
 	Commit  string // the commit of the notes ref
@@ -114,7 +114,7 @@ func (v *verifier) checkClusterChain(cluster string, chain []hashedRecord) {
 		if first, duplicate := sequenceByID[w.ID]; duplicate && w.ID != "" {
 			v.addFinding(cluster, w.Sequence, "record %d of %s tells of the same reconcile as record %d", w.Sequence, cluster, first)
 		}
-		if v.trail.Has != nil && w.Commit != "" && !v.trail.Has(w.Commit) {
+		if v.trail.HasCommit != nil && w.Commit != "" && !v.trail.HasCommit(w.Commit) {
 			v.addFinding(cluster, w.Sequence, "record %d of %s is about commit %.12s, which is not in this clone", w.Sequence, cluster, w.Commit)
 		}
 		if w.Result != Command && w.Summary == nil { // commands and rollout results begin long before they are recorded

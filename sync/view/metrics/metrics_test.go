@@ -80,7 +80,7 @@ func busy() reconcile.Result {
 			{Effect: diff.Create, State: apply.Done, Acted: true},
 			{Effect: diff.Roll, State: apply.Waiting, Reason: condition.Of(condition.EtcdHealthUnknown), Verdict: &quorum.Verdict{Answer: quorum.Wait}},
 			{Effect: diff.Roll, State: apply.Waiting, Reason: condition.Of(condition.EtcdHealthUnknown), Verdict: &quorum.Verdict{Answer: quorum.Refuse}},
-			{Effect: diff.Create, State: apply.Waiting, Behind: vpc},
+			{Effect: diff.Create, State: apply.Waiting, BlockedBy: vpc},
 		},
 	}}
 }
@@ -132,7 +132,7 @@ func TestAReconcileIsCountedAsWhatItCameTo(t *testing.T) {
 		status.OutcomeFailed:    {Planned: reconcile.Planned{Plan: some}, Report: apply.Report{Outcomes: []apply.Outcome{{State: apply.Failed}, {State: apply.Done, Acted: true}}}},
 		status.OutcomeConverged: {},
 		status.OutcomeChanged:   {Planned: reconcile.Planned{Plan: some}, Report: acted},
-		status.OutcomeWaiting:   {Report: apply.Report{Settling: []condition.Condition{condition.Of(condition.GroupShort)}}},
+		status.OutcomeWaiting:   {Report: apply.Report{NotReady: []condition.Condition{condition.Of(condition.GroupShort)}}},
 	} {
 		if got := statusOf(r).Reconcile.Outcome; got != want {
 			t.Errorf("%s, want %s: %+v", got, want, r)
@@ -178,9 +178,9 @@ func TestDriftIsWhatDiffersSinceTheManifestWasApplied(t *testing.T) {
 		want    float64
 	}{
 		"a new commit":           {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{}}, 0},
-		"drift that is put back": {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{Known: true}}, 1},
-		"drift that is left":     {reconcile.Planned{Drift: &drift.Report{Known: true, Blocked: changes}}, 1},
-		"no drift any more":      {reconcile.Planned{Drift: &drift.Report{Known: true}}, 0},
+		"drift that is put back": {reconcile.Planned{Plan: diff.Plan{Changes: changes}, Drift: &drift.Report{PreviouslyApplied: true}}, 1},
+		"drift that is left":     {reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true, Blocked: changes}}, 1},
+		"no drift any more":      {reconcile.Planned{Drift: &drift.Report{PreviouslyApplied: true}}, 0},
 	} {
 		m := New("")
 		m.Reconciled(statusOf(reconcile.Result{Planned: c.planned}), 0, noon, noon)

@@ -47,7 +47,7 @@ func (m *Metrics) Reconciled(s status.Status, took time.Duration, now, due time.
 	for _, step := range r.Steps {
 		m.steps.WithLabelValues(step.Effect, step.State).Inc()
 	}
-	for _, code := range r.Waits {
+	for _, code := range r.WaitCodes {
 		m.waits.WithLabelValues(string(code)).Inc()
 	}
 	if s.Converged {

@@ -45,13 +45,13 @@ type Config struct {
 	Receivers []Receiver
 	// State stores the open incidents and the undelivered notices across restarts.
 	State *state.Document
-	// Page, if set, returns the URL of the web UI's page for a cluster and a commit.
-	Page func(cluster, commit string) string
+	// PageURL, if set, returns the URL of the web UI's page for a cluster and a commit.
+	PageURL func(cluster, commit string) string
 	// Rollout, if set, returns the cluster's latest rollout, or a zero record if it has none.
 	Rollout func(cluster string) rollouts.Record
-	// Told, if set, is called once for each notice and receiver, when the notice has been sent or has failed for good.
-	Told func(service string, sent bool)
-	Log  *slog.Logger
+	// OnResult, if set, is called once for each notice and receiver, when the notice has been sent or has failed for good.
+	OnResult func(service string, sent bool)
+	Log      *slog.Logger
 }
 
 // A Notifier queues and delivers notifications. It is safe for concurrent use, but only one [Notifier.Run] may be active.
@@ -66,8 +66,8 @@ type Notifier struct {
 // New returns a Notifier with the state that an earlier process saved. It drops the queues of receivers that are no longer
 // configured.
 func New(c Config) *Notifier {
-	if c.Told == nil {
-		c.Told = func(string, bool) {}
+	if c.OnResult == nil {
+		c.OnResult = func(string, bool) {}
 	}
 	restored := loadState(c.State)
 	var keys []string
@@ -103,8 +103,8 @@ func (n *Notifier) Observe(s status.Status) []status.Event {
 		if e.Kind == status.EventHalted {
 			notice.Rollout = halted
 		}
-		if n.cfg.Page != nil {
-			notice.URL = n.cfg.Page(s.Name, s.Commit)
+		if n.cfg.PageURL != nil {
+			notice.URL = n.cfg.PageURL(s.Name, s.Commit)
 		}
 		n.enqueue(notice)
 	}
@@ -195,7 +195,7 @@ func (n *Notifier) deliverTo(ctx context.Context, r Receiver, key string) {
 		if !final {
 			return
 		}
-		n.cfg.Told(r.Service(), err == nil)
+		n.cfg.OnResult(r.Service(), err == nil)
 		n.dequeue(queued, key)
 		if ctx.Err() != nil {
 			return

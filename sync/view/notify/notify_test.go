@@ -90,8 +90,8 @@ func notifier(t *testing.T, receivers []Receiver, file string, log io.Writer) (*
 	t.Helper()
 	outcomes := &told{}
 	n := New(Config{
-		Receivers: receivers, State: statetest.Document(t, file), Told: outcomes.hear, Log: slog.New(slog.NewTextHandler(log, nil)),
-		Page: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
+		Receivers: receivers, State: statetest.Document(t, file), OnResult: outcomes.hear, Log: slog.New(slog.NewTextHandler(log, nil)),
+		PageURL: func(cluster, commit string) string { return "https://q.example.com/runs/" + cluster + "/" + commit },
 	})
 	return n, outcomes
 }

@@ -42,8 +42,8 @@ func (n *Notifier) SendRollout(r rollouts.Record, kind Kind) {
 			notice.Sentence += "; " + details
 		}
 	}
-	if n.cfg.Page != nil {
-		notice.URL = n.cfg.Page(r.Cluster, r.Commit)
+	if n.cfg.PageURL != nil {
+		notice.URL = n.cfg.PageURL(r.Cluster, r.Commit)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -119,12 +119,12 @@ type Published struct {
 	Origin bool `json:"origin,omitempty"`
 }
 
-// Open reports whether the rollout has no result yet.
-func (r Record) Open() bool { return r.Ended.IsZero() }
+// IsOpen reports whether the rollout has no result yet.
+func (r Record) IsOpen() bool { return r.Ended.IsZero() }
 
 // Duration returns the time from start to end, formatted for display. It is empty unless the rollout has started and ended.
 func (r Record) Duration() string {
-	if r.Started.IsZero() || r.Open() {
+	if r.Started.IsZero() || r.IsOpen() {
 		return ""
 	}
 	return printable.Duration(max(r.Ended.Sub(r.Started), time.Second))

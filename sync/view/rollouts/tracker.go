@@ -57,7 +57,7 @@ func (t *Tracker) Start(target Target, s status.Status) {
 	now := currentTime()
 	t.modifyOpen(target, s, now, func(r *Record) {
 		r.addPlan(s)
-		if s.Reconcile.Change.Proceeds && r.Started.IsZero() {
+		if s.Reconcile.Change.AppliesPlan && r.Started.IsZero() {
 			r.Started = now
 			r.State = InProgress
 			r.Reason = Reason{}
@@ -72,7 +72,7 @@ func (t *Tracker) Update(target Target, s status.Status) {
 		return
 	}
 	last, found := t.Latest(target.Cluster)
-	endedInHalt := found && last.State == Halted && !last.Open()
+	endedInHalt := found && last.State == Halted && !last.IsOpen()
 	if endedInHalt && last.Digest == target.Digest && hasResumed(s) {
 		t.Modify(last, func(r *Record) {
 			r.Ended = time.Time{}
@@ -87,14 +87,14 @@ func (t *Tracker) Update(target Target, s status.Status) {
 // hasResumed reports whether a halted rollout continues without a new commit, for example because a failing workload recovered.
 func hasResumed(s status.Status) bool {
 	madeProgress := s.Converged || s.Operation.StepsDone > 0
-	return s.Reconcile.Change.Proceeds && !s.Operation.Halted && madeProgress
+	return s.Reconcile.Change.AppliesPlan && !s.Operation.Halted && madeProgress
 }
 
 // modifyOpen applies change to the target's open record, and creates that record if the plan starts a rollout. An open record
 // for other manifests is ended as superseded first.
 func (t *Tracker) modifyOpen(target Target, s status.Status, now time.Time, change func(*Record)) {
 	last, found := t.Latest(target.Cluster)
-	open := found && last.Open()
+	open := found && last.IsOpen()
 	if open && target.Digest != "" && target.Digest != last.Digest {
 		t.Modify(last, func(r *Record) {
 			r.endAsSuperseded(fmt.Sprintf("commit %.10s changed the manifests again", target.Head), now)
@@ -137,7 +137,7 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 		return Record{}, false
 	}
 	maintenance := unchanged && last.State == Succeeded || change.Maintenance
-	if maintenance && (len(s.Stages) == 0 || !change.Proceeds) {
+	if maintenance && (len(s.Stages) == 0 || !change.AppliesPlan) {
 		return Record{}, false
 	}
 	r := Record{ID: rand.Text(), Cluster: target.Cluster, Digest: target.Digest, Commit: target.Head, Maintenance: maintenance, State: Waiting, Created: now}
@@ -162,7 +162,7 @@ func newRecord(target Target, s status.Status, last Record, now time.Time) (Reco
 // EndRemoved ends the open records of the clusters that no longer have manifests.
 func (t *Tracker) EndRemoved(commit string, isRemoved func(cluster string) bool) {
 	for _, r := range t.All() {
-		if r.Open() && isRemoved(r.Cluster) {
+		if r.IsOpen() && isRemoved(r.Cluster) {
 			t.Modify(r, func(r *Record) {
 				r.endAsSuperseded(fmt.Sprintf("commit %.10s removed the manifests", commit), currentTime())
 			})

@@ -72,7 +72,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 		window            = step{"1", with(begin.result, func(r *reconcile.Result) {
 			r.Mode, r.Decision = reconcile.FinishInFlight, &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait}, PullRequest: "https://git.example.com/pulls/7"}
 		})}
-		drifted = with(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{Known: true} })
+		drifted = with(begin.result, func(r *reconcile.Result) { r.Planned.Drift = &drift.Report{PreviouslyApplied: true} })
 		timeout = with(rolling(0, "a", "b"), func(r *reconcile.Result) { r.Report.Etcd[0].Reason = condition.Of(condition.EtcdHealthUnknown) })
 	)
 	for name, c := range map[string]struct {
@@ -108,7 +108,7 @@ func TestARolloutHasOneRecord(t *testing.T) {
 			var got []string
 			for _, r := range tracker.Records(cluster) {
 				state := string(r.State)
-				if r.Open() {
+				if r.IsOpen() {
 					state += ", open"
 				}
 				if r.Maintenance {
@@ -137,7 +137,7 @@ func TestAWaitThatCountsSecondsChangesNoRecord(t *testing.T) {
 		t.Errorf("%d changes, want one for the start and one for the wait", changes)
 	}
 	tracker.EndRemoved("2", func(string) bool { return true })
-	if r, _ := tracker.Latest(cluster); r.Open() || r.State != Superseded {
+	if r, _ := tracker.Latest(cluster); r.IsOpen() || r.State != Superseded {
 		t.Errorf("after the manifests were removed: %+v", r)
 	}
 }

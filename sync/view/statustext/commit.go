@@ -30,7 +30,7 @@ func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, st
 	case s.Sync == status.Blocked && r.Refused:
 		return commitstatus.Failure, describe("refused: ")
 	case shouldReportOutage(s):
-		return commitstatus.Error, commitstatus.Describe(s.Health.Why().Prefix("down: "))
+		return commitstatus.Error, commitstatus.Describe(s.Health.WorstFinding().Prefix("down: "))
 	case s.Sync == status.Blocked && r.Gated && !r.Stuck:
 		return commitstatus.Pending, describe("blocked: ") // the commit is valid, and will be applied unchanged
 	case s.Sync == status.Blocked:

@@ -22,7 +22,7 @@ func WriteTable(w io.Writer, all []status.Status, now time.Time) error {
 	for _, s := range all {
 		cells := []string{
 			s.Name, s.Region, s.Kubernetes, fmt.Sprintf("%.7s", s.Commit), describeQuorum(s.Health), string(s.Health.State), string(s.Sync),
-			describeAge(s.Health, now), string(s.Why().Who), Reason(s),
+			describeAge(s.Health, now), string(s.MainCondition().Who), Reason(s),
 		}
 		for i := range cells {
 			cells[i] = cmp.Or(printable.Line(cells[i]), "-")
@@ -48,7 +48,7 @@ func Reason(s status.Status) string {
 	if restore := s.Operation.Restore; restore.Code == condition.RestoreWaits {
 		parts = append(parts, restore.Cause())
 	}
-	switch why := s.Why(); {
+	switch why := s.MainCondition(); {
 	case why.Code != "":
 		parts = append(parts, why.Cause())
 		parts = append(parts, describeMissingService(s, why)...)
@@ -180,7 +180,7 @@ func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	if c.Until.After(now) {
 		lines = append(lines, "no action needed before "+formatClock(c.Until, now))
 	}
-	if c.Who.Person() {
+	if c.Who.IsPerson() {
 		lines = append(lines, "who must act: "+string(c.Who))
 	} else {
 		lines = append(lines, "waits for: "+string(c.Who))

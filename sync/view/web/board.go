@@ -109,7 +109,7 @@ func (b *Board) SetStatus(s status.Status, commit Commit) {
 		c.ControlPlane = nil // the last observation would appear healthy
 	}
 	if len(s.Stages) > 0 && s.Sync == status.Progressing {
-		c.Ends = b.now().Add(s.StagesTake)
+		c.EstimatedEnd = b.now().Add(s.StagesDuration)
 	}
 	b.statuses[s.Name] = c
 	b.notifyChangeLocked()

@@ -93,8 +93,8 @@ func planned() reconcile.Planned {
 		Cluster: desired.Cluster{Name: ha},
 		Plan:    diff.Plan{Cluster: ha, Changes: []diff.Change{change(zoneA), change(zoneB)}},
 		Steps: []order.Step{
-			{Change: change(zoneA), Why: "it leads no etcd cluster", Zone: "us-east-1a"},
-			{Change: change(zoneB), Why: "one zone after the other", Zone: "us-east-1b", After: []topology.Ref{zoneA}},
+			{Change: change(zoneA), OrderReason: "it leads no etcd cluster", Zone: "us-east-1a"},
+			{Change: change(zoneB), OrderReason: "one zone after the other", Zone: "us-east-1b", After: []topology.Ref{zoneA}},
 		},
 	}
 }
@@ -115,7 +115,7 @@ func ended(result audit.Result, reason string) audit.Record {
 	r.Steps = r.Steps[:1]
 	r.Steps[0].State, r.Steps[0].Began, r.Steps[0].Milliseconds = "done", noon, 41_500
 	r.Steps[0].Quorum = &audit.Quorum{Cluster: "main", Answer: "proceed", Voters: 3, HealthyNow: 3, HealthyAfter: 2, Majority: 2}
-	r.Behind = 1
+	r.StepsBehind = 1
 	return r
 }
 
@@ -201,7 +201,7 @@ func TestTheClusterIsShownAsTheLastReconcileFoundIt(t *testing.T) {
 	b.reconciled(ha, raise, reconcile.Result{Planned: planned(), Report: apply.Report{
 		Outcomes: []apply.Outcome{
 			{Ref: zoneA, State: apply.Waiting, Reason: because("pods may not go").WithActor("Deployment/web").WithPeriod(noon, noon.Add(time.Hour))},
-			{Ref: zoneB, State: apply.Waiting, Behind: zoneA, Reason: because("it comes after")},
+			{Ref: zoneB, State: apply.Waiting, BlockedBy: zoneA, Reason: because("it comes after")},
 		},
 		Etcd: []quorum.Verdict{{Cluster: "events", Reason: because("All are healthy."), Margin: quorum.Margin{Voters: 5, HealthyNow: 4, Majority: 3}}},
 	}})
@@ -324,7 +324,7 @@ func TestNothingOfAPageIsTakenForMarkup(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
 	b := board(t)
 	p := planned()
-	p.Steps[0].Why = evil
+	p.Steps[0].OrderReason = evil
 	b.SetPlan(p.Render())
 	r := ended(audit.Failed, evil)
 	r.Author, r.PullRequest, r.Approver, r.Trigger = evil, evil, evil, evil
@@ -412,8 +412,8 @@ func plansOf(t *testing.T, all ...render.Page) http.Handler {
 // proposal is a plan with a long text.
 func proposal() render.Page {
 	return render.Page{
-		Cluster: ha, Head: commit, Base: strings.Repeat("b", 40), Branch: "main", Pull: 7, Risk: "in place", Text: "in place: 2 create",
-		Notes: []string{"The branch has changed this cluster."}, Plan: "create vpc/" + ha + strings.Repeat(" and more", 40) + "\n", Digest: strings.Repeat("1", 64), Seen: strings.Repeat("2", 64), At: noon,
+		Cluster: ha, Head: commit, Base: strings.Repeat("b", 40), Branch: "main", PullRequest: 7, Risk: "in place", Text: "in place: 2 create",
+		Notes: []string{"The branch has changed this cluster."}, Plan: "create vpc/" + ha + strings.Repeat(" and more", 40) + "\n", Digest: strings.Repeat("1", 64), AWSStateDigest: strings.Repeat("2", 64), At: noon,
 	}
 }
 
@@ -442,7 +442,7 @@ func TestAPlanHasItsPage(t *testing.T) {
 func TestNothingOfAPlanIsTakenForMarkup(t *testing.T) {
 	const evil = `"><script>alert(1)</script><a href="javascript:x">`
 	p := proposal()
-	p.Branch, p.Risk, p.Text, p.Notes, p.Plan, p.Digest, p.Seen = evil, evil, evil, []string{evil}, "</pre>"+evil, evil, evil
+	p.Branch, p.Risk, p.Text, p.Notes, p.Plan, p.Digest, p.AWSStateDigest = evil, evil, evil, []string{evil}, "</pre>"+evil, evil, evil
 	handler := plansOf(t, p)
 	for _, path := range []string{"/plans/" + commit, "/plans/" + commit + "/" + ha} {
 		body := get(t, handler, path).Body.String()
@@ -499,7 +499,7 @@ func TestLinksWorkWhateverThePublicAddress(t *testing.T) {
 	} {
 		public, err := url.Parse(address)
 		must(t, err)
-		w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler(), Public: public}), "/runs/"+ha)
+		w := get(t, Handler(Config{Health: h, Board: b, Plans: plans(t), Metrics: http.NotFoundHandler(), PublicURL: public}), "/runs/"+ha)
 		for _, want := range []string{fmt.Sprintf(`href="%s"`, root), fmt.Sprintf(`href="%sruns/%s/%s"`, root, ha, commit)} {
 			if !strings.Contains(w.Body.String(), want) {
 				t.Errorf("%s: no %s in\n%s", address, want, w.Body)
@@ -520,7 +520,7 @@ func TestTheBoardHasTheMostUrgentClusterFirst(t *testing.T) {
 	b := board(t)
 	b.SetHead("", raise, described("a.example.com", "b.example.com", "c.example.com", "d.example.com"))
 	waits := func(who condition.Actor) reconcile.Result {
-		return reconcile.Result{Report: apply.Report{Settling: []condition.Condition{because("it boots").WithActor(who)}}}
+		return reconcile.Result{Report: apply.Report{NotReady: []condition.Condition{because("it boots").WithActor(who)}}}
 	}
 	b.reconciled("a.example.com", raise, reconcile.Result{})
 	b.reconciled("b.example.com", raise, waits(condition.AWS))
@@ -566,14 +566,14 @@ func TestAClusterIsShownByZone(t *testing.T) {
 	all, _, _ := b.listClusters()
 	want := []status.Node{
 		{Group: "a", Zone: "us-east-1a", Instance: "i-0a", Launched: noon, State: "ready", Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "a", Role: "follower", Attached: true}, {Etcd: "main", Name: "a", Role: "leader", Attached: true}}},
-		{Group: "b", Zone: "us-east-1b", Instance: "i-0b", Launched: noon, State: "leaving", Turn: 1, Balancer: "draining", Members: []status.Member{{Etcd: "events", Name: "b", Role: "unhealthy", Reason: "it does not answer"}, {Etcd: "main", Name: "b", Role: "follower", Behind: 14, Attached: true}},
+		{Group: "b", Zone: "us-east-1b", Instance: "i-0b", Launched: noon, State: "leaving", RolloutPosition: 1, Balancer: "draining", Members: []status.Member{{Etcd: "events", Name: "b", Role: "unhealthy", Reason: "it does not answer"}, {Etcd: "main", Name: "b", Role: "follower", Behind: 14, Attached: true}},
 			Missing: []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}},
-		{Group: "c", Zone: "us-east-1c", Instance: "i-0c", Launched: noon, State: "ready", Turn: 2, Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "c", Role: "leader", Attached: true}, {Etcd: "main", Name: "c", Role: "follower", Attached: true}}},
+		{Group: "c", Zone: "us-east-1c", Instance: "i-0c", Launched: noon, State: "ready", RolloutPosition: 2, Balancer: "healthy", Members: []status.Member{{Etcd: "events", Name: "c", Role: "leader", Attached: true}, {Etcd: "main", Name: "c", Role: "follower", Attached: true}}},
 	}
 	if d := cmp.Diff(want, all[0].ControlPlane); d != "" {
 		t.Errorf("control plane (-want +got):\n%s", d)
 	}
-	if d := cmp.Diff([]status.Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, Turn: 3, Nodes: []status.Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
+	if d := cmp.Diff([]status.Group{{Name: "nodes", Zones: []string{"us-east-1a", "us-east-1b"}, Min: 2, Max: 4, InService: 1, Old: 1, RolloutPosition: 3, Nodes: []status.Worker{{Instance: "i-1", State: "InService"}, {Instance: "i-2", State: "pending"}}}}, all[0].Workers); d != "" {
 		t.Errorf("workers (-want +got):\n%s", d)
 	}
 }

@@ -19,8 +19,8 @@ type Cluster struct {
 	Pause *state.Pause `json:"pause,omitempty"`
 	// Backups is set if the cluster's backups are verified.
 	Backups []Backup `json:"backups,omitempty"`
-	// Ends is the estimated time at which all stages finish. It is zero unless the sync is progressing.
-	Ends time.Time `json:"ends,omitzero"`
+	// EstimatedEnd is the estimated time at which all stages finish. It is zero unless the sync is progressing.
+	EstimatedEnd time.Time `json:"ends,omitzero"`
 	// Rollouts are the recent rollouts, newest first.
 	Rollouts []rollouts.Record `json:"rollouts,omitempty"`
 	// Running is the reconcile in progress, if any.
@@ -34,9 +34,9 @@ type Commit struct {
 	Author  string `json:"author,omitempty"`
 }
 
-// Reason returns [status.Status.Why] for templates, or nil if there is no condition.
+// Reason returns [status.Status.MainCondition] for templates, or nil if there is no condition.
 func (c Cluster) Reason() *condition.Condition {
-	if why := c.Why(); why.Code != "" {
+	if why := c.MainCondition(); why.Code != "" {
 		return &why
 	}
 	return nil

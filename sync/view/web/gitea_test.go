@@ -32,7 +32,7 @@ func TestGiteaSignsUsersIn(t *testing.T) {
 		people["ada"].Do(t, http.MethodPost, "/user/applications/oauth2", map[string]any{"name": "Quorate", "redirect_uris": []string{at + "/signin"}, "confidential_client": true}, &app)
 		public, err := url.Parse(at)
 		must(t, err)
-		return Config{Board: board, Public: public, Check: func(_, by string) { asked <- by }, SignIn: &SignIn{
+		return Config{Board: board, PublicURL: public, Check: func(_, by string) { asked <- by }, SignIn: &SignIn{
 			Issuer: gitea.URL, ClientID: app.ID, Secret: func() (string, error) { return app.Secret, nil }, Viewers: []string{"staff"}, Operators: []string{"ops"},
 		}}
 	})

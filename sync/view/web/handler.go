@@ -30,16 +30,16 @@ type Config struct {
 	Check func(cluster, by string)
 	// Pause and Resume return once the state store has the change. They are nil for a plan-only service.
 	Pause, Resume func(ctx context.Context, cluster string, r state.Request) error
-	// Public is the UI's external URL, or nil if it has none. If the URL has a path, a reverse proxy must strip it.
-	Public *url.URL
-	// Names are additional allowed host names. A name that begins with a dot matches all of its subdomains.
-	Names []string
+	// PublicURL is the UI's external URL, or nil if it has none. If the URL has a path, a reverse proxy must strip it.
+	PublicURL *url.URL
+	// HostNames are additional allowed host names. A name that begins with a dot matches all of its subdomains.
+	HostNames []string
 }
 
 // Handler serves /healthz, /readyz, /metrics, the pages below /, and the same data as JSON below /api. A request with an unknown
 // host name gets only /healthz and /readyz.
 func Handler(c Config) http.Handler {
-	l := newLinks(c.Public)
+	l := newLinks(c.PublicURL)
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", probeHandler(c.Health.Alive))
 	mux.HandleFunc("GET /readyz", probeHandler(c.Health.Ready))
@@ -238,8 +238,8 @@ func PlanPageURLs(public *url.URL, head, cluster string) (one, all string) {
 // LinkingPoster is a [commitstatus.Poster] that adds a link to the UI to each status. The link depends only on the cluster and the
 // commit, so that a new reconcile does not make an unchanged status appear new.
 type LinkingPoster struct {
-	Next   commitstatus.Poster
-	Public *url.URL
+	Next      commitstatus.Poster
+	PublicURL *url.URL
 }
 
 // linkedContexts are the context prefixes of the statuses that get a link. The cluster's name follows the prefix.
@@ -249,7 +249,7 @@ var linkedContexts = []string{"quorate/apply/", "quorate/drift/"}
 func (l LinkingPoster) Post(ctx context.Context, s commitstatus.Status) error {
 	for _, prefix := range linkedContexts {
 		if cluster, hasPrefix := strings.CutPrefix(s.Context, prefix); hasPrefix && s.URL == "" && clusterNamePattern.MatchString(cluster) {
-			s.URL = CommitPageURL(l.Public, cluster, s.Commit)
+			s.URL = CommitPageURL(l.PublicURL, cluster, s.Commit)
 		}
 	}
 	return l.Next.Post(ctx, s)

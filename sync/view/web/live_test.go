@@ -47,7 +47,7 @@ func busy(t *testing.T) *Board {
 	b.reconciled("edge.example.com", raise, whole)
 	b.reconciled("edge.example.com", raise, reconcile.Result{Err: fmt.Errorf("AWS does not answer: no route to host")})
 	stuck := whole
-	stuck.Report.Settling = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
+	stuck.Report.NotReady = []condition.Condition{condition.Of(condition.ApprovalsMissing, "risk", "quorum-affecting", "environment", "production", "needed", 2, "whose", "", "has", 1).WithSince(time.Now().Add(-50 * time.Minute))}
 	b.reconciled("shop.example.com", raise, stuck)
 	return b
 }

@@ -25,15 +25,15 @@ func (c Config) requireKnownHost(next http.Handler) http.Handler {
 	})
 }
 
-// isKnownHost reports whether name is an IP address, localhost, the host of the public URL, or matches [Config.Names].
+// isKnownHost reports whether name is an IP address, localhost, the host of the public URL, or matches [Config.HostNames].
 func (c Config) isKnownHost(name string) bool {
 	if _, err := netip.ParseAddr(name); err == nil || name == "localhost" || strings.HasSuffix(name, ".localhost") {
 		return true
 	}
-	if c.Public != nil && name == normalizeHost(c.Public.Host) {
+	if c.PublicURL != nil && name == normalizeHost(c.PublicURL.Host) {
 		return true
 	}
-	return slices.ContainsFunc(c.Names, func(own string) bool {
+	return slices.ContainsFunc(c.HostNames, func(own string) bool {
 		return name == normalizeHost(own) || strings.HasPrefix(own, ".") && strings.HasSuffix(name, own)
 	})
 }

@@ -13,7 +13,7 @@ func TestNoPageOfAStrangerReadsOursByANameOfItsOwn(t *testing.T) {
 	metrics := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	handler := Handler(Config{
 		Health: h, Board: board(t), Plans: plans(t), Metrics: metrics,
-		Public: &url.URL{Scheme: "https", Host: "Quorate.example.com:8443"}, Names: []string{"quorate.lan", ".svc"},
+		PublicURL: &url.URL{Scheme: "https", Host: "Quorate.example.com:8443"}, HostNames: []string{"quorate.lan", ".svc"},
 	})
 	for _, c := range []struct {
 		host  string

@@ -129,7 +129,7 @@ func (s *Plans) listByCluster(cluster string) []render.Page {
 	for _, file := range slices.Backward(sortByAge(files)) {
 		head := filepath.Base(filepath.Dir(file))
 		p, found := s.readPlan(head, cluster)
-		isSamePullRequest := func(newer render.Page) bool { return newer.Pull == p.Pull }
+		isSamePullRequest := func(newer render.Page) bool { return newer.PullRequest == p.PullRequest }
 		if found && !slices.ContainsFunc(all, isSamePullRequest) {
 			p.Plan = "" // the text is long, and the list does not show it
 			all = append(all, p)

@@ -24,11 +24,11 @@ func group(name string, role topology.Role, zones ...string) topology.AutoScalin
 // node is a control-plane node that nothing is wrong with.
 func node(letter string, leads string) controlplane.Node {
 	seat := func(etcd string) controlplane.Member {
-		return controlplane.Member{Etcd: etcd, Name: letter, Attached: true, Health: quorum.Healthy, Leads: etcd == leads}
+		return controlplane.Member{Etcd: etcd, Name: letter, Attached: true, Health: quorum.Healthy, IsLeader: etcd == leads}
 	}
 	return controlplane.Node{
 		Group: topology.Ref{Kind: topology.KindAutoScalingGroup, Name: letter}, Zone: "us-east-1" + letter, Instance: "i-0" + letter, Launched: noon,
-		Balancers: []rollout.Balancer{{Serves: true}}, Members: []controlplane.Member{seat("events"), seat("main")},
+		Balancers: []rollout.Balancer{{Healthy: true}}, Members: []controlplane.Member{seat("events"), seat("main")},
 	}
 }
 
@@ -41,9 +41,9 @@ func roll() reconcile.Result {
 	}
 	b := node("b", "")
 	b.Leaving, b.Balancers[0], b.NotReady = noon, rollout.Balancer{State: rollout.Draining}, []condition.Condition{condition.Of(condition.InstanceGoes, "instance", "i-0b")}
-	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].Behind = quorum.Unhealthy, "it does not answer", false, 14
+	b.Members[0].Health, b.Members[0].Reason, b.Members[0].Attached, b.Members[1].RaftLag = quorum.Unhealthy, "it does not answer", false, 14
 	stage := func(g topology.Ref, role topology.Role, zone, order string) render.Stage {
-		s := render.Stage{Group: g, Role: role, Zones: []string{zone}, Instances: []render.OutgoingInstance{{ID: "i", Zone: zone}}, Order: order, Seconds: 290, Each: 290}
+		s := render.Stage{Group: g, Role: role, Zones: []string{zone}, Instances: []render.OutgoingInstance{{ID: "i", Zone: zone}}, Order: order, Seconds: 290, SecondsPerInstance: 290}
 		if role == topology.ControlPlane {
 			s.Margins = []render.Margin{{Etcd: "main", Voters: 3, Majority: 2, Before: 3, During: 2, After: 3}}
 		}
@@ -62,7 +62,7 @@ func roll() reconcile.Result {
 			}},
 		},
 		Report: apply.Report{
-			Outcomes: []apply.Outcome{{Ref: b.Group, State: apply.Waiting, Reason: drains, Zone: b.Zone}, {Ref: c.Group, State: apply.Waiting, Behind: b.Group}},
+			Outcomes: []apply.Outcome{{Ref: b.Group, State: apply.Waiting, Reason: drains, Zone: b.Zone}, {Ref: c.Group, State: apply.Waiting, BlockedBy: b.Group}},
 			Status:   &controlplane.Status{Nodes: []controlplane.Node{node("a", "main"), b, c}},
 			Etcd: []quorum.Verdict{
 				{Cluster: "events", Reason: because("2 of 3 members are healthy."), Margin: quorum.Margin{Voters: 3, HealthyNow: 2, Majority: 2}},

@@ -45,7 +45,7 @@ func (c Cluster) ActiveRollout() *rollouts.Record {
 	}
 	latest := &c.Rollouts[0]
 	stillHalted := latest.State == rollouts.Halted && !c.Applied
-	if latest.Open() || stillHalted {
+	if latest.IsOpen() || stillHalted {
 		return latest
 	}
 	return nil

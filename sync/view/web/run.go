@@ -17,8 +17,8 @@ type Run struct {
 	Risk string `json:"risk,omitempty"`
 	// Subject is the first line of the commit's message.
 	Subject string `json:"subject,omitempty"`
-	// Why explains each step's position in the plan's order, by resource reference.
-	Why map[string]string `json:"why,omitempty"`
+	// OrderReasons explains each step's position in the plan's order, by resource reference.
+	OrderReasons map[string]string `json:"why,omitempty"`
 }
 
 // Done returns the number of finished steps.
@@ -32,8 +32,8 @@ func (r Run) Done() int {
 	return n
 }
 
-// Led returns one sentence on the outcome: the record's reason or, if it has none, what the first waiting step waits for.
-func (r Run) Led() string {
+// OutcomeText returns one sentence on the outcome: the record's reason or, if it has none, what the first waiting step waits for.
+func (r Run) OutcomeText() string {
 	if r.Record.Reason != "" {
 		return r.Record.Reason
 	}
@@ -67,12 +67,12 @@ func (r Run) isRepeatOf(previous Run) bool {
 
 // newRunFromPlan returns a run with the plan's summary, its risk class, and the reason for each step's position.
 func newRunFromPlan(p render.Plan) Run {
-	run := Run{Plan: p.Summary(), Why: map[string]string{}}
+	run := Run{Plan: p.Summary(), OrderReasons: map[string]string{}}
 	if p.Risk != diff.RiskNothing {
 		run.Risk = p.Risk.String()
 	}
 	for _, line := range p.Lines {
-		run.Why[line.Change.Ref.String()] = line.Why
+		run.OrderReasons[line.Change.Ref.String()] = line.OrderReason
 	}
 	return run
 }

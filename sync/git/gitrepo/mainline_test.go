@@ -143,7 +143,7 @@ func TestWhatTouchesAClusterLandedAsItWasMerged(t *testing.T) {
 			b := newBench(t)
 			applied := b.git("rev-parse", "HEAD")
 			test.land(b)
-			got, err := b.open().Landings(applied, b.git("rev-parse", "HEAD"), touchesA)
+			got, err := b.open().MainlineCommits(applied, b.git("rev-parse", "HEAD"), touchesA)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -172,15 +172,15 @@ func TestWithoutACommitToBeginAtTheLastLandingCounts(t *testing.T) {
 	head := b.git("rev-parse", "HEAD")
 	r := b.open()
 	for what, older := range map[string]string{"none is known": "", "it was rewritten away": strings.Repeat("1", 40), "it is the newer one": head} {
-		got, err := r.Landings(older, head, touchesA)
+		got, err := r.MainlineCommits(older, head, touchesA)
 		if err != nil || len(got) != 1 || got[0].Hash != head {
 			t.Errorf("%s: %+v, %v", what, got, err)
 		}
 	}
-	if got, err := r.Landings("", head, func(string) bool { return false }); err != nil || len(got) != 0 {
+	if got, err := r.MainlineCommits("", head, func(string) bool { return false }); err != nil || len(got) != 0 {
 		t.Errorf("of what nobody touched: %+v, %v", got, err)
 	}
-	if _, err := r.Landings("", strings.Repeat("1", 40), touchesA); !errors.Is(err, ErrCorrupt) {
+	if _, err := r.MainlineCommits("", strings.Repeat("1", 40), touchesA); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("of no commit: %v", err)
 	}
 }
@@ -200,7 +200,7 @@ func TestALongHistoryIsNotReadToItsBeginning(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.Landings("", head.Hash, touchesA); !errors.Is(err, ErrTooLarge) {
+	if _, err := r.MainlineCommits("", head.Hash, touchesA); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("%v", err)
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// A Landing is a commit in the first-parent history of a branch. A merge commit represents everything that it merged, like a
+// A MainlineCommit is a commit in the first-parent history of a branch. A merge commit represents everything that it merged, like a
 // squashed pull request.
-type Landing struct {
+type MainlineCommit struct {
 	Hash   string
 	Parent string // the first parent; empty for a root commit
 	Author string
@@ -30,8 +30,8 @@ type FileChange struct{ Before, After string }
 // cluster.
 type historyCache struct {
 	parents  map[plumbing.Hash][]plumbing.Hash
-	landings map[plumbing.Hash]Landing
-	// paths is the total number of paths in landings, plus one per landing.
+	mainline map[plumbing.Hash]MainlineCommit
+	// paths is the total number of paths in mainline, plus one per commit.
 	paths int
 	// ancestors is the last result of [Repo.ancestorSet], computed for the commit ancestorsOf.
 	ancestors   map[plumbing.Hash]bool
@@ -41,22 +41,22 @@ type historyCache struct {
 // Size limits of a [historyCache]. Each corresponds to about 40 MB.
 const maxCachedCommits, maxCachedPaths = 400_000, 150_000
 
-// Landings returns the first-parent commits after older, up to newer, that change a path accepted by touches, newest first.
+// MainlineCommits returns the first-parent commits after older, up to newer, that change a path accepted by touches, newest first.
 // If there are none, or if older is empty or unknown, it returns only the most recent commit that changed such a path, if
 // any. It reads only the mirror, and fails with ErrTooLarge after 2000 commits. The Paths and Files of the results are shared
 // and must not be modified.
-func (r *Repo) Landings(older, newer string, touches func(path string) bool) ([]Landing, error) {
-	return withMirror(r, fmt.Sprintf("how commit %.12s came about", newer), func() ([]Landing, error) {
-		return r.findLandings(plumbing.NewHash(older), plumbing.NewHash(newer), touches)
+func (r *Repo) MainlineCommits(older, newer string, touches func(path string) bool) ([]MainlineCommit, error) {
+	return withMirror(r, fmt.Sprintf("how commit %.12s came about", newer), func() ([]MainlineCommit, error) {
+		return r.findMainlineCommits(plumbing.NewHash(older), plumbing.NewHash(newer), touches)
 	})
 }
 
-func (r *Repo) findLandings(older, newer plumbing.Hash, touches func(string) bool) ([]Landing, error) {
+func (r *Repo) findMainlineCommits(older, newer plumbing.Hash, touches func(string) bool) ([]MainlineCommit, error) {
 	ancestors, err := r.ancestorSet(older)
 	if err != nil {
 		return nil, err
 	}
-	var found []Landing
+	var found []MainlineCommit
 	next := newer
 	for seen := 0; !next.IsZero(); seen++ {
 		outsideRange := ancestors[next] || ancestors == nil
@@ -66,7 +66,7 @@ func (r *Repo) findLandings(older, newer plumbing.Hash, touches func(string) boo
 		if seen == maxHistoryCommits {
 			return nil, fmt.Errorf("%w: more than %d commits to check", ErrTooLarge, maxHistoryCommits)
 		}
-		l, err := r.readLanding(next)
+		l, err := r.readMainlineCommit(next)
 		if err != nil {
 			return nil, err
 		}
@@ -116,31 +116,31 @@ func (r *Repo) ancestorSet(hash plumbing.Hash) (map[plumbing.Hash]bool, error) {
 	return all, nil
 }
 
-// readLanding returns the Landing for a commit, from the cache if possible.
-func (r *Repo) readLanding(hash plumbing.Hash) (Landing, error) {
+// readMainlineCommit returns the MainlineCommit for a commit, from the cache if possible.
+func (r *Repo) readMainlineCommit(hash plumbing.Hash) (MainlineCommit, error) {
 	h := &r.history
-	if l, known := h.landings[hash]; known {
+	if l, known := h.mainline[hash]; known {
 		return l, nil
 	}
 	c, err := object.GetCommit(r.store, hash)
 	if err != nil {
-		return Landing{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
+		return MainlineCommit{}, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	l, err := r.compareWithParent(c)
 	if err != nil || len(l.Paths) > maxCachedPaths {
 		return l, err
 	}
-	if h.landings == nil || h.paths+len(l.Paths) > maxCachedPaths {
-		h.landings = map[plumbing.Hash]Landing{}
+	if h.mainline == nil || h.paths+len(l.Paths) > maxCachedPaths {
+		h.mainline = map[plumbing.Hash]MainlineCommit{}
 		h.paths = 0
 	}
-	h.landings[hash] = l
+	h.mainline[hash] = l
 	h.paths += len(l.Paths) + 1
 	return l, nil
 }
 
-func (r *Repo) compareWithParent(c *object.Commit) (Landing, error) {
-	l := Landing{Hash: c.Hash.String(), Author: sanitizeCommitText(c.Author.Name), When: c.Committer.When}
+func (r *Repo) compareWithParent(c *object.Commit) (MainlineCommit, error) {
+	l := MainlineCommit{Hash: c.Hash.String(), Author: sanitizeCommitText(c.Author.Name), When: c.Committer.When}
 	var parentTree plumbing.Hash
 	if len(c.ParentHashes) > 0 {
 		parent, err := object.GetCommit(r.store, c.ParentHashes[0])

@@ -13,13 +13,13 @@ func TestANodeIsTerminatedExactlyIfTwoWitnessesAgreeAndNoneDisagrees(t *testing.
 	var hear func(said string)
 	hear = func(said string) {
 		n := master(2*time.Hour, unhealthy(time.Hour, "i-new"))
-		n.Witnesses = nil
+		n.HealthChecks = nil
 		for i := range len(said) {
-			n.Witnesses = append(n.Witnesses, Witness{Says: words[said[i]]})
+			n.HealthChecks = append(n.HealthChecks, HealthCheck{Result: words[said[i]]})
 		}
 		want := broken.MatchString(said)
-		n.Marks.Unhealthy.Doubt = !want // they have said the same for an hour
-		if a := n.Judge(); (a.Verb == Terminate) != want || (a.Verb == Wait) == want {
+		n.Marks.Unhealthy.Inconclusive = !want // they have said the same for an hour
+		if a := n.NextAction(); (a.Verb == Terminate) != want || (a.Verb == Wait) == want {
 			t.Errorf("the witnesses %q lead to %q: %s", said, a.Verb, a.Reason)
 		}
 		for c := range words {

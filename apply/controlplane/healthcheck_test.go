@@ -79,7 +79,7 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := plane("1a", "1b", "1c").being(1, "b", quorum.Unhealthy)
-			s.Etcd[1].Silent["b"] = true
+			s.Etcd[1].Unresponsive["b"] = true
 			b, api := &s.Nodes[1], topology.Ref{Kind: topology.KindTargetGroup, Name: "api"}
 			b.Instance, b.wanted.TargetGroups = "i-b", []topology.Ref{api}
 			s.kubeNodes, s.kubeError, s.facts.Targets[api] = c.nodes, c.silent, map[string]TargetState{"i-b": c.target}
@@ -91,14 +91,14 @@ func TestAControlPlaneNodeIsBrokenOnTheWordOfTwoAndAgainstNone(t *testing.T) {
 				b.kubeProblem = s.checkKubeNode("i-b")
 				o.Nodes = judged{says: c.api}
 			}
-			o.collectWitnesses(t.Context(), s)
-			s.addEtcdWitnesses()
+			o.collectHealthChecks(t.Context(), s)
+			s.addEtcdChecks()
 
 			var said []string
-			for _, w := range s.Nodes[1].witnesses {
-				said = append(said, w.Name+": "+w.Why)
+			for _, w := range s.Nodes[1].healthChecks {
+				said = append(said, w.Name+": "+w.Reason)
 			}
-			if got := repair.IsConfirmedBroken(s.Nodes[1].witnesses); got != c.condemned || !strings.Contains(strings.Join(said, "\n"), c.why) {
+			if got := repair.IsConfirmedBroken(s.Nodes[1].healthChecks); got != c.condemned || !strings.Contains(strings.Join(said, "\n"), c.why) {
 				t.Errorf("condemned: %v, by\n%s", got, strings.Join(said, "\n"))
 			}
 			want := quorum.Unknown
@@ -116,10 +116,10 @@ func TestAMemberThatSpeaksIsNotDoubted(t *testing.T) {
 	s := plane("1a", "1b", "1c").being(1, "b", quorum.Unhealthy)
 	b := &s.Nodes[1]
 	b.Instance = "i-b"
-	Observer{Reader: checked{checks: passed}}.collectWitnesses(t.Context(), s)
-	s.addEtcdWitnesses()
-	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.IsConfirmedBroken(b.witnesses) {
-		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.IsConfirmedBroken(b.witnesses))
+	Observer{Reader: checked{checks: passed}}.collectHealthChecks(t.Context(), s)
+	s.addEtcdChecks()
+	if got := s.Etcd[1].Members[1]; got.Health != quorum.Unhealthy || repair.IsConfirmedBroken(b.healthChecks) {
+		t.Errorf("%s is %s, and its instance is to end: %v", got.Name, got.Health, repair.IsConfirmedBroken(b.healthChecks))
 	}
 }
 
@@ -133,7 +133,7 @@ func TestWithoutKubernetesARollEndsANodeThatDiesWhileItIsOutOfService(t *testing
 }
 
 func TestANodeThatIsOutOfServiceStaysUnknownWhileAWitnessCanBeAsked(t *testing.T) {
-	silent := func(r *etcdclient.Report) { r.Members[0].Health, r.Silent["a"] = quorum.Unhealthy, true }
+	silent := func(r *etcdclient.Report) { r.Members[0].Health, r.Unresponsive["a"] = quorum.Unhealthy, true }
 	for name, other := range map[string]trouble{
 		"its node is ready":          {},
 		"Kubernetes does not answer": {fails: []string{"Nodes"}},
@@ -172,8 +172,8 @@ func TestAWorkerWithoutANodeIsCondemnedByItsLoadBalancersUnlessOneCallsItHealthy
 		"unknown to all":             {"", "", denied, false},
 	} {
 		o := Observer{Reader: balanced{checked{checks: c.checks}, map[topology.Ref]map[string]TargetState{web: {"i-1": c.web}, api: {"i-1": c.api}}}}
-		all, err := o.WorkerWitnesses(t.Context(), topology.AutoScalingGroup{TargetGroups: []topology.Ref{web, api}}, "i-1")
-		if err != nil || repair.IsConfirmedBroken(append(all, repair.Witness{Name: "node", Says: repair.Unhealthy})) != c.condemned {
+		all, err := o.WorkerHealthChecks(t.Context(), topology.AutoScalingGroup{TargetGroups: []topology.Ref{web, api}}, "i-1")
+		if err != nil || repair.IsConfirmedBroken(append(all, repair.HealthCheck{Name: "node", Result: repair.Unhealthy})) != c.condemned {
 			t.Errorf("%s: %+v, %v", name, all, err)
 		}
 	}
