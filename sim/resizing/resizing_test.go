@@ -5,6 +5,7 @@ package resizing
 import (
 	"bytes"
 	"context"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +24,7 @@ import (
 	"github.com/quorate/quorate/sim/kopsnode"
 	"github.com/quorate/quorate/sim/rendertest"
 	"github.com/quorate/quorate/sim/testprocess"
+	"github.com/quorate/quorate/topology"
 )
 
 func TestMain(m *testing.M) {
@@ -84,9 +86,12 @@ func shrink(t *testing.T, s *chaos.Stage) {
 	s.Region.SetIntercept(func(c awssim.Call) awssim.Fate {
 		mu.Lock()
 		defer mu.Unlock()
-		// Quorate writes its lease and its state. The object that matters is etcd-manager's, with the number of members.
-		if c.Mutating && (c.Operation != "PutObject" || bytes.Contains(c.Body, []byte("memberCount"))) {
-			changes = append(changes, c.Operation)
+		switch {
+		case !c.Mutating:
+		case c.Operation == "PutObject" && !bytes.Contains(c.Body, []byte("memberCount")): // Quorate's lease and state
+		case bytes.Contains(c.Body, []byte(url.QueryEscape(topology.TagUnhealthy))): // repairs go on, and note a missed probe
+		default:
+			changes = append(changes, c.Operation+" "+string(c.Body))
 		}
 		return awssim.Proceed
 	})
