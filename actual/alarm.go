@@ -20,8 +20,8 @@ type alarmResponses struct {
 }
 
 // observeAlarms finds alarms by name prefix, because CloudWatch cannot filter by tag. The prefix excludes the alarms that AWS
-// creates for scaling policies. The call is skipped unless a group has [topology.TagAlarms] or the cluster is being deleted, in
-// which case its groups may already be gone.
+// creates for scaling policies. The call is skipped unless an Auto Scaling group has the tag quorate.dev/alarms or the cluster is
+// being deleted, in which case its groups may already be gone.
 func observeAlarms(ctx context.Context, o *observation) error {
 	if len(o.groupNamesWithTag(topology.TagAlarms)) == 0 && !o.scope.DeletesCluster {
 		return nil
@@ -45,7 +45,8 @@ func observeAlarmTags(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-// convertAlarms binds each alarm to its name rather than its ARN, because nearly all CloudWatch calls take the name.
+// convertAlarms adds the alarms that have the cluster's tags to the observed resources, and reports the others as unmanaged. An
+// alarm's ID is its name rather than its ARN, because nearly all CloudWatch calls take the name.
 func convertAlarms(o *observation) {
 	for i, a := range o.alarms.found {
 		tags := o.alarms.tags[i]
@@ -86,7 +87,8 @@ func (o *observation) resolveDimensions(dimensions []cwtypes.Dimension) (watches
 	return watches, balancer
 }
 
-// refByIDSuffix returns the resource of a kind whose ID ends in suffix, or a given reference if the topology has none.
+// refByIDSuffix returns a reference to the observed resource of a kind whose AWS ID ends in suffix. If there is none, the
+// reference just holds suffix as a raw ID.
 func (o *observation) refByIDSuffix(kind topology.Kind, suffix string) topology.Ref {
 	for ref, id := range o.bindings {
 		if ref.Kind == kind && strings.HasSuffix(id, suffix) {

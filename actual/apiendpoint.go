@@ -14,12 +14,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// APIEndpoint is the address of the API load balancer, or zero if there is none. It is written into the boot files of
-// instances.
+// APIEndpoint is the address of the API load balancer, or zero if there is none. Quorate writes it into the configuration that
+// instances read at boot.
 type APIEndpoint struct {
 	DNSName string
-	// Addresses are the private IPv4 and the IPv6 addresses, sorted. They are only observed if [Scope.APIAddresses] is set, and
-	// are empty until the load balancer is active and has all of its addresses.
+	// Addresses are the private IPv4 and the IPv6 addresses, sorted. They are only read on request ([Scope.APIAddresses]), for
+	// clusters without DNS. They are empty until the load balancer is active and has all of its addresses.
 	Addresses []string
 	// Classic is true for a Classic load balancer.
 	Classic bool

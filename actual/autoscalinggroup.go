@@ -61,6 +61,7 @@ func versionAlias(g asgtypes.AutoScalingGroup) string {
 	return ""
 }
 
+// convertAutoScalingGroups adds each group that has the cluster's ownership tags to the observed resources.
 func convertAutoScalingGroups(o *observation) {
 	for _, g := range o.groups.found {
 		name := aws.ToString(g.AutoScalingGroupName)
@@ -97,8 +98,8 @@ func convertAutoScalingGroups(o *observation) {
 	}
 }
 
-// suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended temporarily. That
-// suspension is not drift, and must not appear in a plan.
+// suspendedProcesses returns a group's suspended processes, except the one that Quorate has suspended during a scale-down and
+// noted in a tag. That suspension is not drift, and must not appear in a plan.
 func suspendedProcesses(g asgtypes.AutoScalingGroup) []string {
 	others := slices.DeleteFunc(slices.Clone(g.SuspendedProcesses), func(p asgtypes.SuspendedProcess) bool {
 		return slices.ContainsFunc(g.Tags, func(t asgtypes.TagDescription) bool {
@@ -123,8 +124,8 @@ func (o *observation) groupNamesWithTag(tag string) []*string {
 	return names
 }
 
-// collectMarks returns the tags in which Quorate records its progress ([topology.IsMarkTag]), for each security group and Auto
-// Scaling group that has any.
+// collectMarks returns the tags in which Quorate records the progress of its applies, rollouts and repairs, for each security
+// group and Auto Scaling group that has any.
 func (o *observation) collectMarks() map[topology.Ref]topology.Tags {
 	marks := map[topology.Ref]topology.Tags{}
 	for ref, value := range o.applied {

@@ -32,8 +32,8 @@ func observeClassicELBs(ctx context.Context, o *observation) (err error) {
 }
 
 // classicNames returns the names of the Classic load balancers that may belong to the cluster. It collects them from the
-// manifest, the attachments of non-worker groups, the DNS aliases and [topology.TagReplaces]. The tag finds a replaced load
-// balancer that still exists although nothing else refers to it.
+// manifest, the attachments of non-worker groups, the DNS aliases, and the tag quorate.dev/replaces on network load balancers.
+// That tag finds a replaced load balancer that still exists although nothing else refers to it.
 func (o *observation) classicNames() []string {
 	var names []string
 	for _, name := range o.wantedNames(topology.KindClassicELB) {
@@ -102,6 +102,7 @@ func (o *observation) describeClassicELB(ctx context.Context, name string) (*cla
 	})
 }
 
+// convertClassicELBs adds the cluster's Classic load balancers for the API and the bastions to the observed resources.
 func convertClassicELBs(o *observation) {
 	for _, a := range o.classicELBs {
 		if !o.isOwnedBalancer(a.tags) {
@@ -173,9 +174,9 @@ func (o *observation) classicRefs(names []string) []topology.Ref {
 	return topology.SortRefs(refs)
 }
 
-// isReplacingClassicELB reports whether [topology.TagReplaces] names a Classic load balancer of the cluster that still exists.
-// As long as it does, the tag tracks the migration and is hidden from the plan. Afterwards the tag is obsolete, and shows up as
-// a difference.
+// isReplacingClassicELB reports whether the tag quorate.dev/replaces of a network load balancer names a Classic load balancer of
+// the cluster that still exists. As long as it does, the tag tracks the migration and is hidden from the plan. Afterwards the tag
+// is obsolete, and shows up as a difference.
 func (o *observation) isReplacingClassicELB(tags topology.Tags) bool {
 	replaces, ok := topology.ParseReplacesTag(tags[topology.TagReplaces])
 	return ok && slices.ContainsFunc(o.classicELBs, func(a classicResponse) bool {

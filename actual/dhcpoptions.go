@@ -17,6 +17,7 @@ func observeDHCPOptions(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertDHCPOptions adds the cluster's DHCP option sets to the observed resources.
 func convertDHCPOptions(o *observation) {
 	for _, d := range o.dhcpOptions {
 		id := aws.ToString(d.DhcpOptionsId)

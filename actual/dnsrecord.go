@@ -100,6 +100,8 @@ func recordName(r dnstypes.ResourceRecordSet) string {
 	return strings.TrimSuffix(aws.ToString(r.Name), ".")
 }
 
+// convertDNSRecords adds the cluster's records to the observed resources. If a desired record exists but points to something
+// other than the cluster, it reports that for an operator to fix.
 func convertDNSRecords(o *observation) {
 	o.reportNamesOutsideZone()
 	for _, r := range o.records {
@@ -156,7 +158,8 @@ func (o *observation) isOwnedAddress(r dnstypes.ResourceRecord) bool {
 		})
 }
 
-// resolveAlias returns the load balancer that an alias points to, or a given reference to its host name.
+// resolveAlias returns a reference to the observed load balancer that an alias points to. For any other target, the reference has
+// the kind KindGiven and just holds the host name.
 func (o *observation) resolveAlias(target dnstypes.AliasTarget) topology.Ref {
 	host := normalizeHost(aws.ToString(target.DNSName))
 	for _, l := range o.loadBalancers.found {

@@ -1,8 +1,8 @@
 // Package actual reads the current state of a cluster from AWS.
 //
-// Start with [Observe]. It returns a [State]: the topology that package diff compares with the desired one, the AWS IDs of its
-// resources, the instances, and leftovers, which have the cluster's tags but are not part of the topology. The package only
-// makes Describe, Get and List calls, and a test enforces this.
+// Start with [Observe]. It returns a [State]: the topology (the graph of the cluster's AWS resources) that package diff compares
+// with the desired one, the AWS IDs of those resources, the instances, and leftovers, which have the cluster's tags but are not
+// part of the topology. The package only makes Describe, Get and List calls, and a test enforces this.
 //
 // kinds.go maps each resource kind to the calls that read it, and each kind has its own file, such as subnet.go. An observation
 // takes at most three rounds of calls, regardless of the size of the cluster. The calls of one round run in parallel.

@@ -17,8 +17,9 @@ type egressOnlyGatewayResponses struct {
 	found    []ec2types.EgressOnlyInternetGateway
 }
 
-// observeEgressOnlyGateways reads the gateways only if the manifest has one, which saves IPv4 clusters a call. For a shared VPC
-// it lists all gateways, because that gateway lacks the cluster's tags and AWS can only filter by tag.
+// observeEgressOnlyGateways reads the gateways only if the manifest has one, which saves IPv4 clusters a call. For an existing
+// VPC that the cluster does not own, it lists all gateways, because that gateway lacks the cluster's tags and AWS can only filter
+// by tag.
 func observeEgressOnlyGateways(ctx context.Context, o *observation) error {
 	switch kind := topology.KindEgressOnlyGateway; {
 	case len(o.shared[kind]) > 0:
@@ -53,6 +54,7 @@ func (o *observation) describeEgressOnlyGateways(ctx context.Context, filters []
 	return err
 }
 
+// convertEgressOnlyGateways adds the gateways that the cluster owns, or whose VPC the manifest names, to the observed resources.
 func convertEgressOnlyGateways(o *observation) {
 	for _, g := range o.egressOnly.found {
 		id := aws.ToString(g.EgressOnlyInternetGatewayId)

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeElasticIPs reads the cluster's own Elastic IPs, and the shared ones that the manifest specifies by public IP or
-// allocation ID. A shared address is named the way the manifest specifies it.
+// observeElasticIPs reads the cluster's own Elastic IPs, and the existing ("shared") ones that the manifest specifies by public
+// IP or allocation ID. A shared address is named the way the manifest specifies it.
 func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	for _, given := range o.shared[topology.KindElasticIP] {
@@ -33,6 +33,7 @@ func observeElasticIPs(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertElasticIPs adds the cluster's own and shared Elastic IPs to the observed resources.
 func convertElasticIPs(o *observation) {
 	for _, a := range o.elasticIPs {
 		id := aws.ToString(a.AllocationId)

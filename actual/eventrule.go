@@ -19,8 +19,8 @@ type eventRuleResponses struct {
 	targetingQueue []string
 }
 
-// observeEventRules finds rules by kops's name prefix, because EventBridge cannot filter by tag. It skips the call if the
-// cluster has no queue, because the rules are created after the queue and deleted before it.
+// observeEventRules finds rules by kops's name prefix, because EventBridge cannot filter by tag. It skips the call if the cluster
+// has no SQS queue for the node termination handler, because the rules are created after the queue and deleted before it.
 func observeEventRules(ctx context.Context, o *observation) error {
 	if o.queues.url == "" {
 		return nil
@@ -75,7 +75,8 @@ func observeEventRuleTargets(ctx context.Context, o *observation) error {
 	}
 }
 
-// convertEventRules skips rules without the cluster's tags, because another cluster's name may start with the same prefix.
+// convertEventRules adds the cluster's EventBridge rules to the observed resources. It skips rules without the cluster's tags,
+// because another cluster's name may start with the same prefix.
 func convertEventRules(o *observation) {
 	for i, r := range o.eventRules.found {
 		name := aws.ToString(r.Name)

@@ -138,6 +138,7 @@ func zoneVisibility(z topology.HostedZone) string {
 	return "public"
 }
 
+// convertHostedZone records the ID of the cluster's hosted zone, or the reason why no zone matches, for an operator to fix.
 func convertHostedZone(o *observation) {
 	ref := topology.HostedZoneRef(o.scope.Cluster)
 	if o.zone.problem.Code != "" {

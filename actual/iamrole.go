@@ -96,6 +96,8 @@ func observeInlinePolicies(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertIAMRoles adds the roles that the cluster owns, or that another tool manages for it, to the observed resources, and
+// reports the rest as unmanaged. If IAM denies reading roles, it assumes that the desired ones exist.
 func convertIAMRoles(o *observation) {
 	if o.isUnreadable(topology.KindIAMRole) {
 		for _, name := range o.wantedNames(topology.KindIAMRole) {
@@ -114,6 +116,7 @@ func convertIAMRoles(o *observation) {
 	}
 }
 
+// addRole adds a role and its policies to the observed resources. Without the cluster's tags, it counts as not owned.
 func (o *observation) addRole(r iamtypes.Role) {
 	name := aws.ToString(r.RoleName)
 	trust, provider, err := o.trustPolicy(r)
@@ -144,7 +147,7 @@ func (o *observation) trustPolicy(r iamtypes.Role) (policy string, provider topo
 	return policy, topology.Ref{}, err
 }
 
-// reasonUntagged is the leftover reason for a resource that was found by its kops name but lacks the cluster's tags.
+// reasonUntagged tells the user why Quorate does not manage a resource that has its kops name but lacks the cluster's tags.
 const reasonUntagged = "it has a name that kops gives, but not the cluster's tags; add them to have it adopted, leave it to its owner with quorate.dev/lifecycle-overrides, or remove it"
 
 // inlinePolicies returns the inline policies of a role in canonical form, sorted by name.

@@ -79,8 +79,8 @@ type AMI struct {
 	Exists bool
 	// Name is the AMI's name in EC2.
 	Name string
-	// Image is the name that the topology uses for this AMI in a launch template whose entry in [Scope.ImageByTemplate] resolves to a
-	// different AMI.
+	// Image is the first image name in the manifests that resolves to this AMI, or else the AMI ID. An observed launch template
+	// with this AMI shows it as its image, unless its own group's image name resolves to the AMI.
 	Image string
 }
 
@@ -164,6 +164,7 @@ func (a imageResponses) allByName() map[string]ec2types.Image {
 	return known
 }
 
+// convertImages records the AMI ID and the root device name for each image name.
 func convertImages(o *observation) {
 	for name, image := range o.images.allByName() {
 		o.bindings[topology.Ref{Kind: topology.KindImage, Name: name}] = aws.ToString(image.ImageId)

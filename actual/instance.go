@@ -63,6 +63,7 @@ func (o *observation) launchedFrom(i ec2types.Instance, m membership) templateVe
 	return o.resolveVersion(aws.ToString(m.LaunchTemplate.LaunchTemplateId), aws.ToString(m.LaunchTemplate.Version))
 }
 
+// convertInstances fills o.instances with the cluster's instances and their group membership, sorted by ID.
 func convertInstances(o *observation) {
 	members := o.membershipsByInstance(o.groups.warmInstances)
 	for _, i := range o.ec2Instances {
@@ -104,7 +105,8 @@ func convertInstances(o *observation) {
 	slices.SortFunc(o.instances, func(a, b topology.Instance) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// parseMountedSizes returns the sizes in the [topology.TagMountedSize] tags by ETCD/MEMBER, or nil if there are none.
+// parseMountedSizes returns, by ETCD/MEMBER, the size in GiB that each resized etcd volume had when the instance mounted it.
+// Quorate records these sizes in instance tags. It returns nil if there are none.
 func parseMountedSizes(tags topology.Tags) (sizes map[string]int) {
 	for key, value := range tags {
 		member, found := strings.CutPrefix(key, topology.TagMountedSize)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeInstanceProfiles reads the desired and the shared instance profiles.
+// observeInstanceProfiles reads the desired instance profiles, and the existing ("shared") ones that the manifest names.
 func observeInstanceProfiles(ctx context.Context, o *observation) error {
 	return o.readProfiles(ctx, slices.Concat(o.wantedNames(topology.KindInstanceProfile), o.shared[topology.KindInstanceProfile]))
 }
@@ -41,6 +41,8 @@ func (o *observation) readProfiles(ctx context.Context, names []string) error {
 	return err
 }
 
+// convertInstanceProfiles adds the profiles that the cluster owns or uses to the observed resources, and reports the rest as
+// unmanaged. If IAM denies reading profiles, it assumes that the desired ones exist.
 func convertInstanceProfiles(o *observation) {
 	if o.isUnreadable(topology.KindInstanceProfile) {
 		for _, name := range o.wantedNames(topology.KindInstanceProfile) {

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// observeInstanceTypes describes the instance types in the scope. It uses a filter, because with a list of names one typo would
-// fail the whole call.
+// observeInstanceTypes describes the EC2 instance types that the caller asked for. It uses a filter, because with a list of names
+// one typo would fail the whole call.
 func observeInstanceTypes(ctx context.Context, o *observation) error {
 	if len(o.scope.InstanceTypes) == 0 {
 		return nil
@@ -28,8 +28,8 @@ func observeInstanceTypes(ctx context.Context, o *observation) error {
 	return err
 }
 
-// ConvertInstanceType extracts the properties that kops and the preflight checks need from EC2's description of an instance
-// type.
+// ConvertInstanceType extracts the properties that kops and Quorate's checks before an apply need from EC2's description of an
+// instance type.
 func ConvertInstanceType(info types.InstanceTypeInfo) instancetype.Type {
 	t := instancetype.Type{
 		Name: string(info.InstanceType), BareMetal: aws.ToBool(info.BareMetal), Burstable: aws.ToBool(info.BurstablePerformanceSupported),

@@ -19,6 +19,7 @@ func observeInternetGateways(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertInternetGateways adds the gateways that the cluster owns, or whose VPC the manifest names, to the observed resources.
 func convertInternetGateways(o *observation) {
 	for _, g := range o.gateways {
 		id := aws.ToString(g.InternetGatewayId)

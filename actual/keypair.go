@@ -22,7 +22,8 @@ func observeKeyPairs(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
-// convertKeyPairs names each key pair by its key name, because kops gives all key pairs of a cluster the same Name tag.
+// convertKeyPairs adds the key pairs that the cluster owns or the manifest names to the observed resources. It names each by its
+// key name, because kops gives all key pairs of a cluster the same Name tag.
 func convertKeyPairs(o *observation) {
 	for _, k := range o.keyPairs {
 		name := aws.ToString(k.KeyName)

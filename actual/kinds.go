@@ -10,7 +10,7 @@ import (
 // maxRounds is the number of sequential rounds of calls in an observation.
 const maxRounds = 3
 
-// A kindObserver defines how one kind is read from AWS and converted.
+// A kindObserver defines how one kind of AWS resource is read from AWS and converted.
 type kindObserver struct {
 	// description names the kind in error messages.
 	description string
@@ -61,8 +61,8 @@ var kindObservers = map[topology.Kind]kindObserver{
 	topology.KindAlarm:             {"alarms", roundCalls{nil, observeAlarms, observeAlarmTags}, convertAlarms, false},
 }
 
-// Observers for data that has no kind in the topology, for service account roles that were removed from the manifest, and for
-// the leftovers of a cluster that is being deleted.
+// Observers for data that is not a managed resource, such as images, for service account roles that were removed from the
+// manifest, and for what remains of a cluster that is being deleted.
 var (
 	imageObserver        = kindObserver{"images", roundCalls{observeImages, nil, observeTemplateOnlyImages}, convertImages, false}
 	instanceTypeObserver = kindObserver{"instance types", roundCalls{observeInstanceTypes}, convertNothing, false}
@@ -82,13 +82,14 @@ func allObservers() []kindObserver {
 	return append(order, orphanedRoleObserver, apiAddressObserver, instanceObserver, leftoverObserver)
 }
 
-// healthKinds are the kinds that [Scope.HealthOnly] observes. Their references to other kinds become given references.
+// healthKinds are the kinds that are read if the caller only needs to check health or make repairs. These resources then refer to
+// other kinds by raw AWS ID.
 var healthKinds = []topology.Kind{
 	topology.KindVolume, topology.KindTargetGroup, topology.KindLoadBalancer, topology.KindClassicELB,
 	topology.KindLaunchTemplate, topology.KindAutoScalingGroup, topology.KindLifecycleHook,
 }
 
-// selectObservers returns the observers that the scope needs, in the order of [allObservers].
+// selectObservers returns all observers or, for a health check, those of healthKinds and instances, in dependency order.
 func (o *observation) selectObservers() []kindObserver {
 	if !o.scope.HealthOnly {
 		return allObservers()
@@ -102,5 +103,6 @@ func (o *observation) selectObservers() []kindObserver {
 	return append(order, instanceObserver)
 }
 
-// convertNothing is the conversion for data that does not become a resource, and for the kinds that [ObserveStore] adds later.
+// convertNothing is the conversion for data that does not become a resource, and for the files and secrets of the state store,
+// which [ObserveStore] reads later.
 func convertNothing(*observation) {}

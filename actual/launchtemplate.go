@@ -97,7 +97,7 @@ func (o *observation) describeVersions(ctx context.Context, t ec2types.LaunchTem
 }
 
 // versionsNeeded returns the numbers of a template's latest version and of the versions that groups and instances use. It runs
-// concurrently with observeWarmPools, so for warm pool instances it relies on their tags.
+// while the warm pools are still being read, so for their instances it relies on their tags.
 func (o *observation) versionsNeeded(t ec2types.LaunchTemplate) []string {
 	var used []templateVersion
 	for _, g := range o.groups.found {
@@ -146,8 +146,8 @@ func (o *observation) templateImageIDs() []string {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// convertLaunchTemplates adds the latest version of each template to the topology. It also computes the digest and boot hash of
-// every version, for the groups and instances that use it.
+// convertLaunchTemplates adds the latest version of each template to the observed resources. For every version it also hashes the
+// content and extracts the nodeup configuration hash, for the groups and instances that use it.
 func convertLaunchTemplates(o *observation) {
 	names := map[string]string{}
 	for _, t := range o.launchTemplates.found {
@@ -165,6 +165,7 @@ func convertLaunchTemplates(o *observation) {
 	}
 }
 
+// convertLatestVersion adds the latest version of a template to the observed resources, if the cluster owns the template.
 func (o *observation) convertLatestVersion(t ec2types.LaunchTemplate) {
 	id := aws.ToString(t.LaunchTemplateId)
 	name := aws.ToString(t.LaunchTemplateName)

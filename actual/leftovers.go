@@ -16,7 +16,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Kinds that only appear as leftovers of a cluster that is being deleted, and never in a topology.
+// Kinds that only appear as leftovers of a cluster that is being deleted. A leftover is a resource that is associated with the
+// cluster, but that Quorate only reports and never changes.
 const (
 	KindSnapshot         topology.Kind = "snapshot"
 	KindNetworkInterface topology.Kind = "network-interface"
@@ -73,6 +74,7 @@ func (o *observation) vpcIDs() []string {
 	return slices.Compact(ids)
 }
 
+// convertLeftovers reports the resources that will outlive a cluster or block its deletion, if it is being deleted.
 func convertLeftovers(o *observation) {
 	if !o.scope.DeletesCluster {
 		return
@@ -135,7 +137,7 @@ func (o *observation) addLeftoverBalancers() {
 	}
 }
 
-// addLeftoverSecurityGroups reports security groups that are not in the topology. In a VPC that the cluster owns it reports all
+// addLeftoverSecurityGroups reports security groups that Quorate does not manage. In a VPC that the cluster owns it reports all
 // of them, because any group blocks the VPC's deletion. In a shared VPC it reports those with the cluster's ownership tag.
 func (o *observation) addLeftoverSecurityGroups() {
 	for _, g := range o.leftoverCandidates.groups {

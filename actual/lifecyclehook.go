@@ -14,8 +14,8 @@ import (
 )
 
 // observeLifecycleHooks reads hooks one group at a time, because AWS has no bulk call. It only reads the groups on which kops
-// creates hooks: all groups if the termination queue exists, and otherwise those with a warm pool. Hooks are deleted before the
-// queue and the pool, so none are missed.
+// creates hooks: all groups if the node termination handler's SQS queue exists, and otherwise those with a warm pool. Hooks are
+// deleted before the queue and the pool, so none are missed.
 func observeLifecycleHooks(ctx context.Context, o *observation) error {
 	groups := slices.DeleteFunc(slices.Clone(o.groups.found), func(g asgtypes.AutoScalingGroup) bool {
 		return o.queues.url == "" && !hadWarmPool(g)
@@ -39,8 +39,8 @@ func hadWarmPool(g asgtypes.AutoScalingGroup) bool {
 	})
 }
 
-// convertLifecycleHooks only adds hooks with a name that kops uses. Hooks have no tags, so the name is the only sign of
-// ownership.
+// convertLifecycleHooks adds the hooks with a name that kops uses to the observed resources. Hooks have no tags, so the name is
+// the only sign of ownership.
 func convertLifecycleHooks(o *observation) {
 	for _, h := range o.hooks {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(h.AutoScalingGroupName)}

@@ -21,11 +21,12 @@ func observeListeners(ctx context.Context, o *observation) error {
 	return err
 }
 
+// convertListeners adds the listeners of the cluster's current network load balancers to the observed resources.
 func convertListeners(o *observation) {
 	for _, l := range o.listeners {
 		balancer := o.refByID(l.LoadBalancerArn)
 		if balancer.Kind == topology.KindGiven {
-			continue // its load balancer was replaced by a newer revision
+			continue // kops has replaced its load balancer with a newer one
 		}
 		listener := topology.Listener{
 			LoadBalancer: balancer, Port: int(aws.ToInt32(l.Port)), Protocol: string(l.Protocol),

@@ -33,8 +33,9 @@ const (
 	maxTagARNs = 20
 )
 
-// listOrDescribe reads load balancers or target groups. With [Scope.OnlyBalancers], it calls describe with batches of the known
-// ARNs that contain arnType. Otherwise, or if one of them no longer exists, it calls describe(nil) to list the whole account.
+// listOrDescribe reads load balancers or target groups. If the cluster's ARNs are known in advance (OnlyBalancers), it calls
+// describe with batches of those that contain arnType. Otherwise, or if one of them no longer exists, it calls describe(nil) to
+// list the whole account.
 func listOrDescribe[T any](o *observation, arnType string, describe func(arns []string) ([]T, error)) (found []T, err error) {
 	if !o.scope.OnlyBalancers {
 		return describe(nil)
@@ -144,6 +145,8 @@ func observeLoadBalancerAttributes(ctx context.Context, o *observation) (err err
 	return err
 }
 
+// convertLoadBalancers adds the newest revision of each of the cluster's network load balancers to the observed resources. It
+// reports older revisions as unmanaged.
 func convertLoadBalancers(o *observation) {
 	newest := map[string]int64{}
 	for _, l := range o.ownedLoadBalancers() {

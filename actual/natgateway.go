@@ -21,6 +21,7 @@ func observeNATGateways(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertNATGateways adds the NAT gateways that the cluster owns or the manifest names by ID to the observed resources.
 func convertNATGateways(o *observation) {
 	for _, n := range o.natGateways {
 		id := aws.ToString(n.NatGatewayId)

@@ -16,12 +16,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An observation is the working state of one call to [Observe]. The calls of each kind store that kind's raw responses, and may
-// read the responses of earlier rounds. After the last round, the conversions run sequentially and fill in the results.
+// An observation is the working state while [Observe] reads one cluster from AWS, in up to three rounds of concurrent calls. The
+// calls for each kind of resource store their raw responses here, and may read those of earlier rounds. After the last round, the
+// responses are converted, one kind at a time, to the topology: the graph of the cluster's resources.
 type observation struct {
 	clients awsapi.Clients
 	scope   Scope
-	shared  map[topology.Kind][]string // IDs of the shared resources, by kind
+	shared  map[topology.Kind][]string // IDs of the existing resources that the manifest names, by kind
 
 	// Raw responses from AWS.
 	images             imageResponses
@@ -64,7 +65,7 @@ type observation struct {
 	// Results of the conversions.
 	refs               map[string]topology.Ref // by AWS id or ARN
 	resources          map[topology.Ref]topology.Resource
-	applied            map[topology.Ref]string // values of topology.TagApplied
+	applied            map[topology.Ref]string // tag values that mark the cluster as fully applied once
 	bindings           topology.Bindings
 	instances          []topology.Instance
 	leftovers          []Leftover
@@ -105,8 +106,8 @@ func (o *observation) addResource(id string, r topology.Resource) {
 	o.resources[ref] = r
 }
 
-// refByID returns the reference for an AWS ID or ARN. It returns a given reference if the ID is not in the topology, and the
-// zero reference for a nil or empty ID.
+// refByID returns the reference for an AWS ID or ARN. If no observed resource has the ID, the reference just holds the raw ID. It
+// is zero for a nil or empty ID.
 func (o *observation) refByID(id *string) topology.Ref {
 	if id == nil || *id == "" {
 		return topology.Ref{}
@@ -125,7 +126,7 @@ func (o *observation) refByName(kind topology.Kind, name string) topology.Ref {
 	return topology.Given(name)
 }
 
-// wantedNames returns the names of one kind in [Scope.NamedInManifest].
+// wantedNames returns the names of the desired resources of a kind that is read by name, such as IAM roles.
 func (o *observation) wantedNames(kind topology.Kind) []string {
 	var names []string
 	for _, ref := range o.scope.NamedInManifest {

@@ -47,7 +47,8 @@ type Scope struct {
 	// DeletesCluster is set if the cluster is being deleted. The observation then includes what blocks the deletion and what will
 	// remain after it; see leftovers.go.
 	DeletesCluster bool
-	// Lifecycles determine which IAM roles and instance profiles are managed externally, and whether they must be readable.
+	// Lifecycles are the cluster's kops lifecycle overrides. They determine which IAM roles and instance profiles are managed
+	// externally, and whether they must be readable.
 	Lifecycles topology.LifecycleOverrides
 	// OnlyBalancers reads only the load balancers and target groups whose ARNs are in Balancers, instead of all in the account.
 	// If one of them no longer exists, all are read.
@@ -60,7 +61,7 @@ type Scope struct {
 	Cache durable.EncryptedCache
 }
 
-// State is the observed state of a cluster in AWS.
+// State is the observed state of a cluster in AWS. Its Topology is the graph of the resources that the cluster owns or uses.
 type State struct {
 	Topology topology.Topology
 	// Bindings has the AWS IDs of the topology's resources, and also the AMI IDs, root device names, latest launch template
@@ -97,15 +98,18 @@ type Facts struct {
 	NetworkLoadBalancers int
 	// API is the address of the API load balancer.
 	API APIEndpoint
-	// Marks has the tags in which Quorate records its progress ([topology.IsMarkTag]), by Auto Scaling group or security group.
+	// Marks has the tags in which Quorate records the progress of applies, rollouts and repairs, by Auto Scaling group or
+	// security group.
 	Marks map[topology.Ref]topology.Tags
 	// Desired is the desired capacity of each Auto Scaling group.
 	Desired map[topology.Ref]int
 	// AttachedTo maps each attached etcd volume to the ID of its instance.
 	AttachedTo map[topology.Ref]string
-	// RetiredVolumes are the former volumes of etcd members. They are also in [State.Leftovers].
+	// RetiredVolumes are the former volumes of etcd members, which Quorate has taken out of use but keeps. They are also in
+	// [State.Leftovers].
 	RetiredVolumes []topology.RetiredVolume
-	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and [Scope.Lifecycles] allows that.
+	// Unreadable are the kinds whose resources are only assumed to exist: AWS denies reading them, and the cluster's lifecycle
+	// overrides allow that.
 	Unreadable []topology.Kind
 }
 
@@ -133,8 +137,8 @@ type Leftover struct {
 	BlocksDeletion bool
 }
 
-// Observe reads the cluster's state from AWS. The errors of all calls in a round are joined, so that a user sees all missing
-// permissions at once. They wrap the SDK's errors.
+// Observe reads the cluster's state from AWS. It sends its calls in up to three concurrent rounds. The errors of all calls in a
+// round are joined, so that a user sees all missing permissions at once. They wrap the SDK's errors.
 func Observe(ctx context.Context, c awsapi.Clients, s Scope) (State, error) {
 	o, err := newObservation(c, s)
 	if err != nil {

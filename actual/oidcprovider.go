@@ -63,6 +63,8 @@ func observeOIDCProviderDetails(ctx context.Context, o *observation) (err error)
 	return err
 }
 
+// convertOIDCProviders adds the providers with the cluster's tags to the observed resources. It reports a desired provider that
+// lacks the tags as unmanaged.
 func convertOIDCProviders(o *observation) {
 	for _, p := range o.oidcProviders.found {
 		issuer := "https://" + strings.TrimPrefix(aws.ToString(p.Url), "https://")

@@ -38,8 +38,9 @@ func observeOrphanedRoleNames(ctx context.Context, o *observation) error {
 	return err
 }
 
-// isServiceAccountRole reports whether name has the form that kops uses for the cluster's service account roles; see
-// [topology.IAMName]. For a truncated name, a matching prefix is enough, because the role's tags are checked later.
+// isServiceAccountRole reports whether name has the form that kops uses for the cluster's service account roles:
+// NAME.NAMESPACE.sa.CLUSTER. For a name that kops truncated to IAM's length limit, a matching prefix is enough, because the
+// role's tags are checked later.
 func isServiceAccountRole(name, cluster string) bool {
 	_, owner, ok := strings.Cut(name, ".sa.")
 	if !ok || owner == cluster {

@@ -21,8 +21,8 @@ func (o *observation) ownershipFilters() []ec2types.Filter {
 }
 
 // filterSets returns the filters for each call needed to find a kind's resources: one for the owned resources, and one more if
-// the manifest has shared ones. Shared resources are selected with the filter idFilter, because a list of IDs would fail the
-// call if one of them did not exist.
+// the manifest names existing ("shared") ones by ID. Shared resources are selected with the filter idFilter, because a list of
+// IDs would fail the call if one of them did not exist.
 func (o *observation) filterSets(kind topology.Kind, idFilter string) [][]ec2types.Filter {
 	lookups := [][]ec2types.Filter{o.ownershipFilters()}
 	if ids := o.shared[kind]; len(ids) > 0 {
@@ -47,14 +47,14 @@ type candidate struct {
 	created time.Time // zero if AWS does not report it
 }
 
-// An identity is the name and ownership of a resource in the topology.
+// An identity is the name under which Quorate tracks a resource, and whether the cluster owns or only shares it.
 type identity struct {
 	name  string
 	owner topology.Ownership
 }
 
 // identifyResource returns the identity of a candidate. ok is true if the candidate is shared, or has the ownership tags and a
-// Name tag. An owned candidate without a Name tag is recorded as a leftover.
+// Name tag. An owned candidate without a Name tag is reported to the user as unmanaged.
 func (o *observation) identifyResource(c candidate) (ident identity, ok bool) {
 	switch {
 	case o.isShared(c.kind, c.id):
@@ -77,7 +77,7 @@ func (o *observation) identifyByKey(key *string, c candidate) (ident identity, o
 	return o.identifyResource(c)
 }
 
-// addLeftover records a candidate that is not added to the topology, with the reason.
+// addLeftover records a candidate that Quorate reports to the user but does not manage, with the reason.
 func (o *observation) addLeftover(c candidate, reason string) {
 	o.leftovers = append(o.leftovers, Leftover{
 		Kind: c.kind, ID: c.id, Name: c.tags[topology.TagName], Tags: c.tags, Created: c.created, Reason: reason,

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// queueResponses describes the cluster's only queue. It is read by name, because SQS cannot filter by tag.
+// queueResponses describes the cluster's only queue, that of the node termination handler. It is read by name, because SQS cannot
+// filter by tag.
 type queueResponses struct {
 	url        string // empty if there is none
 	attributes map[string]string
@@ -31,8 +32,8 @@ func observeQueues(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// observeQueueAttributes reads the queue's attributes and tags. It is not an error if the queue was deleted since the previous
-// round.
+// observeQueueAttributes reads the queue's attributes and tags. It is not an error if the queue was deleted since its URL was
+// read.
 func observeQueueAttributes(ctx context.Context, o *observation) error {
 	if o.queues.url == "" {
 		return nil
@@ -63,6 +64,7 @@ func (o *observation) queueARN() string {
 	return o.queues.attributes[string(sqstypes.QueueAttributeNameQueueArn)]
 }
 
+// convertQueues adds the queue to the observed resources, or reports it as unmanaged if it lacks the cluster's tags.
 func convertQueues(o *observation) {
 	arn := o.queueARN()
 	if arn == "" {

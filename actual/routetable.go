@@ -17,6 +17,7 @@ func observeRouteTables(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertRouteTables adds the cluster's route tables, with their routes and subnets, to the observed resources.
 func convertRouteTables(o *observation) {
 	for _, t := range o.routeTables {
 		id := aws.ToString(t.RouteTableId)

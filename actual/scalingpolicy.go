@@ -25,7 +25,8 @@ func observeScalingPolicies(ctx context.Context, o *observation) error {
 	return err
 }
 
-// convertScalingPolicies only adds policies with one of Quorate's names. Policies added by users or other tools are ignored.
+// convertScalingPolicies adds the policies whose names start with "quorate-" to the observed resources. Policies added by users
+// or other tools are ignored.
 func convertScalingPolicies(o *observation) {
 	for _, p := range o.scalingPolicies {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(p.AutoScalingGroupName)}

@@ -24,8 +24,8 @@ func observeScheduledActions(ctx context.Context, o *observation) error {
 	return err
 }
 
-// convertScheduledActions only adds actions with one of Quorate's names. It ignores the start time, because AWS advances that
-// to the next occurrence.
+// convertScheduledActions adds the actions whose names start with "quorate-" to the observed resources. It ignores the start
+// time, because AWS advances that to the next occurrence.
 func convertScheduledActions(o *observation) {
 	for _, a := range o.scheduledActions {
 		group := topology.Ref{Kind: topology.KindAutoScalingGroup, Name: aws.ToString(a.AutoScalingGroupName)}

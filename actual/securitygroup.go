@@ -20,6 +20,8 @@ func observeSecurityGroups(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertSecurityGroups adds the groups that the cluster owns or the manifest names by ID to the observed resources. It also
+// notes the tag that Quorate sets on them once it has fully applied the cluster.
 func convertSecurityGroups(o *observation) {
 	for _, g := range o.securityGroups {
 		id := aws.ToString(g.GroupId)

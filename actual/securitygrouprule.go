@@ -28,12 +28,14 @@ func observeSecurityGroupRules(ctx context.Context, o *observation) (err error) 
 	return err
 }
 
+// convertSecurityGroupRules adds the rules of the observed security groups to the observed resources. A rule counts as owned if
+// the cluster owns its group or the rule has the cluster's tags.
 func convertSecurityGroupRules(o *observation) {
 	for _, r := range o.rules {
 		id := aws.ToString(r.SecurityGroupRuleId)
 		group := o.refByID(r.GroupId)
 		if group.Kind == topology.KindGiven {
-			continue // its group is a leftover
+			continue // Quorate does not manage its group
 		}
 		rule := topology.SecurityGroupRule{
 			Group:      group,
@@ -51,7 +53,7 @@ func convertSecurityGroupRules(o *observation) {
 		rule.CIDR = o.parseCIDR(id, firstNonEmpty(r.CidrIpv4, r.CidrIpv6))
 		rule.FromPort, rule.ToPort = portRange(rule.Protocol, r)
 		rule.Ownership = topology.Shared
-		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // diff finds out who added it
+		if topology.OwnershipOf(o.resources[group]) == topology.Owned || o.hasOwnershipTags(rule.Tags) { // even if user-added
 			rule.Ownership = topology.Owned
 		}
 		o.addResource(id, rule)

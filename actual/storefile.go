@@ -52,7 +52,7 @@ type storeObserver struct {
 	want         topology.Topology
 	state        State
 	// found has the metadata of the existing objects, and contents has the content of the relevant ones. Both are keyed by the
-	// path used in the topology.
+	// path relative to the cluster's folder, or by the URL for a file outside it.
 	found    map[string]kopsstore.Object
 	contents map[string]string
 }
@@ -145,7 +145,7 @@ func (s *storeObserver) readContents(ctx context.Context) error {
 
 // hideIPsecKeys replaces the IPsec keys in the Cilium addon with a placeholder before any other code sees them. If the keys are
 // outdated, it uses a different placeholder, so that the plan rewrites the addon. The keys are outdated if the secret is newer
-// than the addon, or if the channel does not have the addon's hash.
+// than the addon, or if kops's bootstrap channel does not have the addon's hash.
 func (s *storeObserver) hideIPsecKeys() {
 	for path, addon := range s.contents {
 		if !strings.HasPrefix(path, topology.CiliumFolder) {
@@ -212,8 +212,9 @@ func (s *storeObserver) storeFiles() []topology.Resource {
 	return found
 }
 
-// withBootFiles returns the group with its boot files and Kubernetes version set. The version is only set if the files match
-// the group's user data, because an interrupted rollout can leave the files of a different template version.
+// withBootFiles returns the group with the state store files that its instances read at boot, and the Kubernetes version that
+// those files specify. The version is only set if the files match the group's user data, because an interrupted rollout can leave
+// the files of a different template version.
 func (s *storeObserver) withBootFiles(group topology.AutoScalingGroup) topology.AutoScalingGroup {
 	wanted, _ := topology.Find[topology.AutoScalingGroup](s.want, group.Ref())
 	for _, f := range wanted.BootFiles {

@@ -24,6 +24,7 @@ func observeSubnets(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertSubnets adds the subnets that the cluster owns or the manifest names by ID to the observed resources.
 func convertSubnets(o *observation) {
 	for _, s := range o.subnets {
 		id := aws.ToString(s.SubnetId)

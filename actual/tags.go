@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertTags converts SDK tags to a map. It drops AWS's reserved tags and Quorate's progress marks, which never come from a
-// manifest.
+// convertTags converts SDK tags to a map. It drops AWS's reserved tags and the tags in which Quorate records its own progress.
+// Neither comes from a manifest.
 func convertTags[T any](list []T, pair func(T) (key, value *string)) topology.Tags {
 	tags := topology.Tags(convertAttributes(list, pair))
 	maps.DeleteFunc(tags, func(key, _ string) bool {

@@ -43,9 +43,9 @@ func observeTargetGroupAttributes(ctx context.Context, o *observation) (err erro
 	return err
 }
 
-// identifyTargetGroup is like [observation.identifyResource] for target groups. The name is empty if the group is not part of
-// the topology, and reason is set if it is a leftover. Kubernetes controllers also create target groups with the cluster's
-// tags, but only kops sets the Name tag to the group's AWS name.
+// identifyTargetGroup returns the name and ownership of a target group that the cluster owns or the manifest names by ARN. For
+// any other group the name is empty, and reason is set if the user should be told why it is not managed. Kubernetes controllers
+// also create target groups with the cluster's tags, but only kops sets the Name tag to the group's AWS name.
 func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (ident identity, reason string) {
 	arn := aws.ToString(g.TargetGroupArn)
 	tags := o.loadBalancers.tags[arn]
@@ -60,6 +60,7 @@ func (o *observation) identifyTargetGroup(g elbtypes.TargetGroup) (ident identit
 	return identity{tags[topology.TagName], topology.Owned}, ""
 }
 
+// convertTargetGroups adds the target groups that the cluster owns or the manifest names by ARN to the observed resources.
 func convertTargetGroups(o *observation) {
 	for _, g := range o.targetGroups.found {
 		arn := aws.ToString(g.TargetGroupArn)

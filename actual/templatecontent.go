@@ -13,8 +13,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertTemplateVersion converts one launch template version. It refers to the key pair and instance profile by name even if
-// they no longer exist, so that deleting a key pair does not change the digest and replace instances.
+// convertTemplateVersion converts one launch template version from EC2's format to Quorate's. It refers to the key pair and
+// instance profile by name even if they no longer exist, so that deleting a key pair does not change the hash of the template's
+// content, which would replace the instances.
 func (o *observation) convertTemplateVersion(name string, v ec2types.LaunchTemplateVersion) topology.LaunchTemplate {
 	data := cmp.Or(v.LaunchTemplateData, &ec2types.ResponseLaunchTemplateData{})
 	image := o.images.findByID(aws.ToString(data.ImageId))
@@ -91,7 +92,7 @@ func profileName(p *ec2types.LaunchTemplateIamInstanceProfileSpecification) stri
 }
 
 // guessRootDevice returns the first device with a common root device name. It is the fallback for a deregistered image, so that
-// deregistering an image does not change the template's digest. Manifests may not use these names for other volumes.
+// deregistering an image does not change the hash of the template's content. Manifests may not use these names for other volumes.
 func guessRootDevice(mappings []ec2types.LaunchTemplateBlockDeviceMapping) string {
 	for _, m := range mappings {
 		if name := aws.ToString(m.DeviceName); slices.Contains([]string{"/dev/xvda", "/dev/sda", "/dev/sda1"}, name) {

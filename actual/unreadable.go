@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// tolerateAccessDenied wraps the calls of a kind so that "access denied" marks the kind as unreadable instead of failing, if
-// the lifecycle overrides allow that. The kind's later calls are then skipped. This only works for IAM kinds, which other
-// resources refer to by name.
+// tolerateAccessDenied wraps the AWS calls that read one kind of resource, so that "access denied" marks the kind as unreadable
+// instead of failing, if the cluster's kops lifecycle overrides allow that. The kind's later calls are then skipped. This only
+// works for IAM kinds, which other resources refer to by name.
 func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *observation) error) (tolerant roundCalls) {
 	for _, call := range all {
 		tolerant = append(tolerant, func(ctx context.Context, o *observation) error {
@@ -28,8 +28,8 @@ func tolerateAccessDenied(kind topology.Kind, all ...func(context.Context, *obse
 	return tolerant
 }
 
-// mayBeUnreadable reports whether the observation can do without a kind. That requires that it has no shared resources, and
-// that all its kops tasks have the lifecycle Ignore or WarnIfInsufficientAccess.
+// mayBeUnreadable reports whether the observation can do without a kind. That requires that the manifest names no existing
+// resource of the kind, and that all its kops tasks have the lifecycle Ignore or WarnIfInsufficientAccess.
 func (o *observation) mayBeUnreadable(kind topology.Kind) bool {
 	if kind == topology.KindOIDCProvider { // roles need the ARN of a desired provider
 		return len(o.wantedNames(kind)) == 0 && o.mayBeUnreadable(topology.KindIAMRole)

@@ -22,6 +22,8 @@ func observeVolumes(ctx context.Context, o *observation) (err error) {
 	return err
 }
 
+// convertVolumes adds the cluster's etcd volumes to the observed resources. It only reports those that have failed, or that
+// Quorate has retired: taken out of use, but kept for their data.
 func convertVolumes(o *observation) {
 	for _, v := range o.volumes {
 		id := aws.ToString(v.VolumeId)
@@ -86,7 +88,7 @@ func provisionedPerformance(t ec2types.VolumeType, iops, throughput *int32) (set
 	return 0, 0
 }
 
-// volumeAttachments maps each attached volume in the topology to the ID of its instance.
+// volumeAttachments maps each attached etcd volume to the ID of its instance.
 func (o *observation) volumeAttachments() map[topology.Ref]string {
 	instanceIDs := map[topology.Ref]string{}
 	for _, v := range o.volumes {

@@ -53,6 +53,7 @@ func observeVPCAttributes(ctx context.Context, o *observation) error {
 	return nil
 }
 
+// convertVPCs adds the VPCs that the cluster owns or the manifest names by ID to the observed resources.
 func convertVPCs(o *observation) {
 	for _, v := range o.vpcs.found {
 		id := aws.ToString(v.VpcId)

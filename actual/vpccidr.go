@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// convertVPCCIDRs adds the additional CIDR blocks from the responses of [observeVPCs]. It skips blocks that are still being
-// associated or disassociated.
+// convertVPCCIDRs adds the secondary IPv4 CIDR blocks of the cluster's VPCs to the observed resources. It skips blocks that are
+// still being associated or disassociated.
 func convertVPCCIDRs(o *observation) {
 	for _, v := range o.vpcs.found {
 		vpc, known := o.resources[o.refByID(v.VpcId)].(topology.VPC)

@@ -21,8 +21,8 @@ func observeZoneAssociations(ctx context.Context, o *observation) error {
 	return err
 }
 
-// convertZoneAssociations adds the zone's association with the cluster's VPC. The association with a shared VPC is shared too,
-// because the VPC's other users may rely on it.
+// convertZoneAssociations adds the zone's association with the cluster's VPC to the observed resources. The cluster owns the
+// association only if it owns the VPC, because the VPC's other users may rely on it.
 func convertZoneAssociations(o *observation) {
 	for _, network := range o.zone.vpcs {
 		vpc, known := o.resources[o.refByID(network.VPCId)]

@@ -21,7 +21,8 @@ func New(cfg Config) *Applier { return &Applier{cfg} }
 func NeverPaused(context.Context) error { return nil }
 
 // Run applies as much of the plan as is possible now. When ctx is canceled, no further step starts, but calls in progress
-// finish. If the plan has a forbidden change, Run applies none of its steps and only calls [Applier.Recover].
+// finish. If the plan has a change that the planner has refused (a forbidden change), Run applies none of its steps and only
+// calls [Applier.Recover].
 func (a *Applier) Run(ctx context.Context, in Input) Report {
 	if forbidden := in.Plan.Forbidden(); len(forbidden) > 0 {
 		return a.refusePlan(ctx, in, forbidden)
@@ -33,8 +34,8 @@ func (a *Applier) Run(ctx context.Context, in Input) Report {
 	return runOperations(ctx, scope.New(a.cfg, in, mode))
 }
 
-// Recover repairs the cluster and brings a rollout that has already started to a safe point. It applies no step of the plan,
-// and needs only the observed state and the approved settings from the input.
+// Recover repairs broken nodes, and either finishes removing each node that a rollout has taken out of service or returns it to
+// service. It applies no step of the plan, and needs only the observed state and the settings from the input.
 func (a *Applier) Recover(ctx context.Context, in Input) Report {
 	in.Target = Target{Rolling: in.Rolling, Maintenance: in.Maintenance, Checks: in.Checks, Digest: in.Digest, Confirmations: in.Confirmations}
 	report := runOperations(ctx, scope.New(a.cfg, in, scope.FinishInFlight))
@@ -43,8 +44,8 @@ func (a *Applier) Recover(ctx context.Context, in Input) Report {
 	return report
 }
 
-// refusePlan runs [Applier.Recover], and reports every forbidden change as failed. If the plan is based on a stale read of
-// AWS, it reports a wait instead.
+// refusePlan repairs the cluster without applying the plan, and reports every forbidden change as failed. If AWS did not yet show
+// a newly created resource when the plan was made, it reports a wait instead.
 func (a *Applier) refusePlan(ctx context.Context, in Input, forbidden []diff.Change) Report {
 	report := a.Recover(ctx, in)
 	if stale := in.StaleRead(); stale.Code != "" { // the next plan may have no forbidden change
@@ -58,7 +59,8 @@ func (a *Applier) refusePlan(ctx context.Context, in Input, forbidden []diff.Cha
 	return report
 }
 
-// MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], in one call. It is idempotent.
+// MarkApplied tags the EC2 resources with the given IDs with [topology.TagApplied], which records that Quorate has fully applied
+// the cluster's manifests. It makes one call. It is idempotent.
 func (a *Applier) MarkApplied(ctx context.Context, ids []string) error {
 	return resource.MarkApplied(ctx, a.cfg.Clients, ids)
 }

@@ -20,15 +20,15 @@ type Checkpoint struct {
 	maintenance controlplane.MaintenancePolicy
 	// nodesUnknown is set if Kubernetes did not answer.
 	nodesUnknown bool
-	// input and record are what summary was computed from. record is kept as JSON, because a tracker modifies the record it
-	// gets.
+	// summary is the health of nodes, pods and the user's checks. It was computed from input and from record, the stored state of
+	// the latest rollout. record is kept as JSON, because [validation.Observe] modifies the record it gets.
 	input   validation.Input
 	record  []byte
 	summary validation.Summary
 }
 
-// Checkpoint builds a checkpoint from the input and the report of a run. It returns an error if the cluster needs a full
-// reconcile at every check, for example because it is unhealthy.
+// Checkpoint builds a checkpoint from the input and the report of a run. It returns an error if such a comparison cannot replace
+// a full reconcile: the cluster is unhealthy, etcd needs maintenance, or a rollout is in progress.
 func (w Watcher) Checkpoint(ctx context.Context, in Input, report Report, nodesUnknown bool) (*Checkpoint, error) {
 	c := &Checkpoint{maintenance: in.Maintenance, nodesUnknown: nodesUnknown, summary: report.Health}
 	c.maintenance.Compacted = nil
@@ -100,7 +100,8 @@ func (w Watcher) Recheck(ctx context.Context, c *Checkpoint, checks validation.C
 	return Report{Status: &s, Etcd: s.Quorum(), Health: c.summary}, nil
 }
 
-// isMarkedForReplacement reports whether the node carries any mark of a pending replacement or a drain.
+// isMarkedForReplacement reports whether the node is flagged as needing an update, has Quorate's taint, or has a drain that is in
+// progress or postponed.
 func isMarkedForReplacement(n kube.Node) bool {
 	isBeingDrained := n.DrainPostponed || !n.Draining.IsZero()
 	return n.NeedsUpdate || n.Tainted || isBeingDrained

@@ -29,7 +29,8 @@ type StepHandler interface {
 	RunStep(ctx context.Context, s order.Step, out *Outcome) error
 }
 
-// runOperations runs the operations in their order of precedence.
+// runOperations runs the operations in their order of precedence, until one is exclusive. It then undoes the cordons, taints and
+// suspensions that none of them needed.
 func runOperations(ctx context.Context, s *scope.Scope) (report Report) {
 	rolloutOperation := &rollout.Operation{Scope: s}
 	operations := []Operation{

@@ -10,27 +10,27 @@ import (
 
 // Aliases for the inputs and outputs of an [Applier], so that callers need to import only this package.
 type (
-	// Config is [scope.Config].
+	// Config holds the clients that connect an Applier to one cluster.
 	Config = scope.Config
-	// Etcd is [scope.Etcd].
+	// Etcd probes etcd members and transfers leadership between them.
 	Etcd = scope.Etcd
-	// Nodes is [scope.Kubernetes].
+	// Nodes is the cluster's Kubernetes API.
 	Nodes = scope.Kubernetes
-	// Keys is [resource.Keys].
+	// Keys generates the contents of the secrets in the state store.
 	Keys = resource.Keys
-	// RestoreFinisher is [scope.RestoreFinisher].
+	// RestoreFinisher compares a restored etcd with its backup, and deletes the entries of API servers that are gone.
 	RestoreFinisher = scope.RestoreFinisher
-	// Input is [scope.Input].
+	// Input is the observed state, the target and the callbacks of one reconcile.
 	Input = scope.Input
-	// Observed is [scope.Observed].
+	// Observed is the cluster as it was when the plan was made.
 	Observed = scope.Observed
-	// Target is [scope.Target].
+	// Target is the desired state of a cluster, with the plan and the settings for reaching it.
 	Target = scope.Target
-	// Report is [step.Report].
+	// Report describes everything that one reconcile did.
 	Report = step.Report
-	// Outcome is [step.Outcome].
+	// Outcome is the result of one step of the plan in one reconcile.
 	Outcome = step.Outcome
-	// State is [step.State].
+	// State says whether a step is done, is waiting or has failed.
 	State = step.State
 )
 

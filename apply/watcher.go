@@ -18,8 +18,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Watcher observes the control plane in the same way as the quorum gate, and is read-only. Its AWS clients need no guard:
-// without one, they reject every mutating call.
+// A Watcher observes the control plane in the same way as the quorum gate, the check before a control-plane node is taken out of
+// service. It is read-only: its AWS clients need no callback that approves writes, and without one they reject every mutating
+// call.
 type Watcher struct {
 	rolling map[topology.Ref]topology.RollingUpdate
 	cfg     Config
@@ -51,7 +52,7 @@ func NewWatcher(c WatchConfig) Watcher {
 	return Watcher{rolling: c.Rolling, etcd: c.Etcd, cfg: Config{Clients: c.Clients, Cluster: c.Cluster, Nodes: c.Nodes, Records: c.Records, Now: c.Now}}
 }
 
-// newScope returns a read-only scope, which has no clients that could change the control plane.
+// newScope returns the shared state of a reconcile in read-only mode, without clients that could change the control plane.
 func (w Watcher) newScope(in Input) *scope.Scope {
 	s := scope.New(w.cfg, in, scope.Advise)
 	s.ControlPlane.Etcd = w.etcd
@@ -96,7 +97,8 @@ func (w Watcher) ListPods(ctx context.Context, namespaces ...string) (pods []kub
 	return pods, nil
 }
 
-// HaltedRemoval returns the confirmation that resumes a halted removal of nodes. halted is false if no removal has halted.
+// HaltedRemoval returns what a user must confirm to resume a removal of workers that has halted because their pods may have
+// nowhere to run. halted is false if no removal has halted.
 func (w Watcher) HaltedRemoval(ctx context.Context, confirmations confirm.Scope) (request confirm.Request, halted bool, err error) {
 	if w.cfg.Records == nil {
 		return request, false, nil
@@ -149,8 +151,8 @@ func (w Watcher) Advise(ctx context.Context, in Input) (controlplane.Status, []r
 	return status, advice, nil
 }
 
-// collectAdvice returns the advice of the repair decisions that are worth reporting, by the same rules as a real run. It
-// clears the time span of a problem that is not recorded on its group yet, because its start is unknown.
+// collectAdvice returns the advice of the repair decisions that a real run would report: all except empty advice and the removal
+// of obsolete tags. It clears the time span of a problem that is not recorded on its group yet, because its start is unknown.
 func collectAdvice(decisions iter.Seq[controlplane.RepairDecision]) []repair.Advice {
 	var all []repair.Advice
 	for decision := range decisions {

@@ -9,8 +9,8 @@ var unobservableCodes = []Code{ControlPlaneNoAnswer, DrainNotObserved, EtcdMembe
 // nor unhealthy.
 func (c Condition) IsUnobservable() bool { return slices.Contains(unobservableCodes, c.Code) }
 
-// usuallyTransientCodes have a remedy for a person, but normally end by themselves. If a person is needed after all, the
-// cluster's health or another condition says so.
+// usuallyTransientCodes have a remedy for a person, but normally end by themselves. If one lasts, Quorate reports the cluster as
+// unhealthy, or raises another condition.
 var usuallyTransientCodes = []Code{ChangeGated, CheckUnknown, CommitUnconfirmed, DrainUnknown, EarlierUnhealthy, EtcdGrowthGated, KarpenterLags, NeighbourUnhealthy}
 
 // NeedsPerson reports whether the condition lasts until a person acts.

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// A WaitError means that a step cannot continue yet. It is not a failure: a later reconcile tries again.
+// A WaitError means that an operation, such as creating a resource or replacing a node, cannot continue yet. It is not a failure:
+// a later reconcile tries again.
 type WaitError struct {
 	Reason Condition
-	// Idle is set if nothing was changed before the wait.
+	// Idle is set if the operation changed nothing before it had to wait.
 	Idle bool
 	// Refused is set if AWS rejected the call with a temporary error, so the call changed nothing.
 	Refused bool
@@ -19,7 +20,7 @@ type WaitError struct {
 // Wait returns a [*WaitError] with the given reason.
 func Wait(reason Condition) error { return &WaitError{Reason: reason} }
 
-// WaitIdle is like [Wait], for a step that has changed nothing. It returns nil if reason is the zero value.
+// WaitIdle is like [Wait], for an operation that has changed nothing. It returns nil if reason is the zero value.
 func WaitIdle(reason Condition) error {
 	if reason.Code == "" {
 		return nil
@@ -35,7 +36,7 @@ func IsWait(err error) bool {
 
 func (e *WaitError) Error() string { return "waiting: " + e.Reason.String() }
 
-// A FailureError means that a reconcile or a step failed, and that waiting alone does not help.
+// A FailureError means that a reconcile or one of its operations failed, and that waiting alone does not help.
 type FailureError struct{ Reason Condition }
 
 // Fail returns a [*FailureError] with the given reason.

@@ -1,6 +1,7 @@
 package condition
 
-// Health findings, reported by package actual/health. docs/how-to/on-call.md says what to do about each.
+// Conditions that say why a running cluster is unhealthy, or why its health is unknown. docs/how-to/on-call.md says what to do
+// about each.
 var (
 	QuorumLost           = define("QuorumLost", Operator, "etcd {etcd} has lost quorum: {why}", "The Kubernetes API fails. Pods that are running keep running.", "follow docs/how-to/on-call.md#quorum-is-lost")
 	EtcdRejectsWrites    = define("EtcdRejectsWrites", Operator, "etcd {etcd} is out of space, and rejects writes", "etcd has raised the NOSPACE alarm. Quorate compacts and defragments it, and disarms the alarm if that frees enough space.", "follow docs/how-to/on-call.md#etcd-is-full")

@@ -1,6 +1,6 @@
 package condition
 
-// Conditions that explain why a plan forbids a change, or why a change has a certain effect.
+// Conditions that explain why a plan forbids a change, or what a change does and why.
 var (
 	AnotherVPC            = define("AnotherVPC", Author, "AWS cannot move {what} to another VPC", "The VPC of this resource is fixed when it is created.", "restore the previous VPC in the manifest")
 	ClassicDeprecated     = define("ClassicDeprecated", Author, "the API uses a network load balancer, and kops has deprecated Classic ones; {do}", "A cluster cannot migrate back to a Classic load balancer.", "restore api.loadBalancer.class: Network (or, while the API's DNS record still points to the Classic one, delete the network load balancer by hand)")

@@ -1,6 +1,6 @@
 package condition
 
-// Conditions that the preflight checks find: reasons why AWS would reject a plan.
+// Conditions that Quorate checks for before it applies a plan: reasons why AWS would reject one of its changes.
 var (
 	ArchitectureDiffers    = define("ArchitectureDiffers", Author, "image {image} is for {architecture}, and a {type} is {other}; {do}", "EC2 cannot launch an instance whose type and image have different CPU architectures.", "choose an image and an instance type with the same architecture")
 	ReferenceNotFound      = define("ReferenceNotFound", Author, "there is no {kind} {id} in {where}; {do}", "The manifest references a certificate, an Elastic IP, a hosted zone, a KMS key or a security group by its ID or ARN. Quorate does not create such resources.", "correct {field}, or leave it out")

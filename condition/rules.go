@@ -1,6 +1,7 @@
 package condition
 
-// Conditions that result from the rules in quorate.yaml: approvals, windows and the order of environments.
+// Conditions that result from the rules in quorate.yaml: required approvals, maintenance windows, and the order in which
+// environments such as staging and production get a change.
 var (
 	ApprovalsMissing   = define("ApprovalsMissing", Reviewer, "a {risk} change in {environment} needs {needed}{whose}, and has {has}", "The author's own approval does not count. If the change is already merged, open a pull request that touches the cluster; adding a YAML comment is enough. Approve it once Quorate has posted its plan.", "approve a new pull request")
 	ApprovalsNeedHost  = define("ApprovalsNeedHost", Operator, "plain Git has no approvals", "The rules require approvals, which needs a Git host with pull requests, such as GitHub, GitLab or Gitea.", "set --host")

@@ -1,6 +1,7 @@
 package condition
 
-// Conditions of a reconcile as a whole: leases, pauses, drift and the state of the service.
+// Conditions of a reconcile as a whole: the lock that lets one process at a time change a cluster (its lease), pauses, drift and
+// the state of the service.
 var (
 	BehindStep         = define("BehindStep", Service, "it comes after {step}", "This step depends on another. quorate plan shows the order.", "")
 	ChangesAtWork      = define("ChangesAtWork", Service, "{changes}; {holder}", "A Quorate process is applying these changes. Only one process at a time may change a cluster.", "")

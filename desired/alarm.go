@@ -23,8 +23,8 @@ const (
 	apiDownMinutes = 3
 )
 
-// buildAlarms returns the CloudWatch alarms for the control-plane groups and the API load balancer. It returns nil unless
-// quorate.dev/alarms-topic is set.
+// buildAlarms returns the CloudWatch alarms for the control-plane groups and the API load balancer. rendered has the resources
+// that kops generated. It returns nil unless quorate.dev/alarms-topic is set.
 func (m manifest) buildAlarms(rendered topology.Topology) []topology.Resource {
 	if !m.wantsAlarms() {
 		return nil
@@ -49,7 +49,8 @@ func (m manifest) wantsAlarms() bool {
 	return m.Metadata.Annotations[annotationPrefix+alarmsTopic] != ""
 }
 
-// withAlarmsTag adds a tag to a control-plane group that has alarms. The tag tells discovery to query CloudWatch.
+// withAlarmsTag adds a tag to a control-plane group that has alarms. When Quorate reads a cluster from AWS, it queries CloudWatch
+// only if it finds this tag.
 func (m manifest) withAlarmsTag(g kopsspec.InstanceGroup, tags topology.Tags) topology.Tags {
 	if g.Role() != kopsspec.ControlPlane || !m.wantsAlarms() {
 		return tags
@@ -105,8 +106,8 @@ func (m manifest) newAPIAlarm(prefix string, l topology.Listener, description st
 	return a
 }
 
-// newAlarm returns an alarm that notifies the cluster's SNS topic once its condition has lasted the given number of minutes.
-// The alarm is disabled while the cluster is stopped.
+// newAlarm returns an alarm that notifies the cluster's SNS topic once its condition has lasted the given number of minutes. The
+// alarm is disabled while the control plane is scaled to zero.
 func (m manifest) newAlarm(name, description string, minutes int) topology.Alarm {
 	name = topology.AlarmPrefix(m.Name()) + name
 	topic := []string{m.Metadata.Annotations[annotationPrefix+alarmsTopic]}

@@ -107,8 +107,8 @@ type Policy struct {
 	Stopped bool
 	// Prune deletes the cluster's resources that were removed from the manifests: quorate.dev/prune. It is true by default.
 	Prune bool
-	// Paused is the reason for a pause, or empty: quorate.dev/paused. While paused, Quorate starts nothing new, and work in
-	// progress stops at its next safe point.
+	// Paused is the reason for a pause, or empty: quorate.dev/paused. While paused, Quorate starts nothing new, but finishes
+	// replacing a node that it has already started on.
 	Paused string
 	// VerifyBackups is how often backups are verified; zero for never: quorate.dev/verify-backups.
 	VerifyBackups time.Duration
@@ -122,15 +122,18 @@ type Policy struct {
 	KopsVersion string
 	// ReplaceVolumes are the IDs of the etcd volumes to replace with empty ones: quorate.dev/replace-volume.
 	ReplaceVolumes []string
-	// Restore is quorate.dev/restore.
+	// Restore names the backup or time to restore etcd from: quorate.dev/restore.
 	Restore RestoreRequest
-	// Restoring says that a restore is about to start or in progress. It comes from a plan, so manifests never set it.
+	// Restoring says that an etcd restore is about to start or in progress. Package reconcile sets it before it plans changes;
+	// manifests never do.
 	Restoring bool
-	// Confirm has the IDs of quorate.dev/confirm, and of --confirm.
+	// Confirm has the IDs with which the user confirms risky actions that Quorate has asked about: quorate.dev/confirm, and the
+	// flag --confirm.
 	Confirm []string
 	// Lifecycles marks the resources that are managed outside Quorate: quorate.dev/lifecycle-overrides.
 	Lifecycles topology.LifecycleOverrides
-	// RemoveUnmanaged has "exposed", or patterns for the names of unmanaged items: quorate.dev/remove-unmanaged.
+	// RemoveUnmanaged selects items that were added to AWS outside Git and are to be removed. Each entry is a name pattern, or
+	// "exposed" for the security group rules that open SSH, the API or etcd: quorate.dev/remove-unmanaged.
 	RemoveUnmanaged []string
 	// Etcd has the defragmentation settings and quotas of etcd.
 	Etcd EtcdPolicy

@@ -14,7 +14,8 @@ const (
 	minVerifyInterval = 15 * time.Minute
 )
 
-// parseVerifyInterval returns zero for "false", and for a value that is not valid.
+// parseVerifyInterval returns how often to test the etcd backups, given the value of quorate.dev/verify-backups. It returns zero
+// (never) for "false", and for a value that is not valid.
 func parseVerifyInterval(value string) time.Duration {
 	if value == "true" {
 		return defaultVerifyInterval

@@ -37,23 +37,25 @@ type Cluster struct {
 	Region string
 	// Digest is a hash of the manifests' content. Changes of layout and comments do not affect it.
 	Digest string
-	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only adds a confirmation does not change it.
+	// SpecDigest is Digest without quorate.dev/confirm, so a commit that only confirms a pending action does not change it.
 	SpecDigest string
 	// SecretsDigest changes with the keysets and secrets in the state store. It is empty before the store was read.
 	SecretsDigest string
-	// FollowedImages lists the AMIs of the groups with quorate.dev/follow-image; see [Cluster.WithImages].
+	// FollowedImages lists, separated by spaces, the AMIs of the groups that get newer images without a commit
+	// (quorate.dev/follow-image). [Cluster.WithImages] sets it.
 	FollowedImages string
 	// KubernetesVersion is spec.kubernetesVersion, unless [Cluster.WithKubernetesVersion] has overridden it.
 	KubernetesVersion string
 	// UpgradeSteps are the intermediate Kubernetes versions of an upgrade, by minor version. They start as those of
-	// quorate.dev/upgrade-steps, and a plan adds the missing ones. ReviewedSteps are the steps that the plan of a pull request
-	// showed for the same manifests.
+	// quorate.dev/upgrade-steps, and package reconcile picks the missing ones when it plans the upgrade. ReviewedSteps are the
+	// intermediate versions that reviewers were shown in a pull request with the same manifests.
 	UpgradeSteps, ReviewedSteps map[int]string
 	// Policy has the settings from the annotations of the Cluster document.
 	Policy Policy
 	// Rolling has the rolling update settings of each Auto Scaling group.
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// Topology has the desired AWS resources. It is empty until kops has rendered the cluster; see [Cluster.WithTopology].
+	// Topology has the desired AWS resources. It is empty until kops has generated (rendered) them from the manifests; see
+	// [Cluster.WithTopology].
 	Topology topology.Topology
 	// ConfigBase is the URL of the cluster's folder in its state store.
 	ConfigBase string
@@ -62,7 +64,7 @@ type Cluster struct {
 	// StoredManifests are the YAML documents that the state store has, and RenderedManifests those that kops would write there.
 	// Both are empty before the store was read.
 	StoredManifests, RenderedManifests []string
-	// Warnings are messages about kops's rendering of the manifests. They do not block a plan.
+	// Warnings are messages about kops's rendering of the manifests. They do not keep Quorate from applying them.
 	Warnings []string
 
 	manifest manifest
@@ -109,23 +111,23 @@ func (c Cluster) Images() (names []string) {
 	return slices.Compact(names)
 }
 
-// A ValidateFunc validates a cluster by rules outside this package, usually by running kops. It returns the cluster, to which it may
-// add, and any problems. hasErrors is true if the cluster has already failed validation.
+// A ValidateFunc validates a cluster by rules outside this package, usually by running kops. It returns the cluster, to which it
+// may add, and any problems. hasErrors is true if the cluster has already failed validation.
 type ValidateFunc func(c Cluster, hasErrors bool) (Cluster, []Problem)
 
 // Build reads the manifests of any number of clusters. It returns the clusters that have no error, sorted by name, and the
 // problems of all files, in the order of [kopsspec.SortProblems]. A warning does not exclude a cluster.
 func Build(files []File) ([]Cluster, []Problem) { return BuildWithStore("", files, nil) }
 
-// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not nil,
-// its problems are returned too, except at positions that already have an error. judge is not called for a cluster that is
-// unsafe for kops to read, such as one that names a local path.
+// BuildWithStore is like [Build], with a default state store such as s3://BUCKET for clusters without configBase. If judge is not
+// nil, it validates each cluster further, and its problems are returned too, except at positions that already have an error.
+// judge is not called for a cluster that is unsafe for kops to read, such as one that names a local path.
 func BuildWithStore(store string, files []File, judge ValidateFunc) ([]Cluster, []Problem) {
 	return BuildChecked(store, files, nil, judge)
 }
 
-// BuildChecked is like [BuildWithStore], and also reports fields that kops does not know or that have the wrong type. If schemaOf is
-// nil, it skips that check.
+// BuildChecked is like [BuildWithStore], and also reports fields that kops does not know or that have the wrong type. If schemaOf
+// is nil, it skips that check.
 func BuildChecked(store string, files []File, schemaOf SchemaFunc, judge ValidateFunc) ([]Cluster, []Problem) {
 	var r report
 	var clusters []Cluster
@@ -174,8 +176,8 @@ type Balancer struct {
 	AWSName string
 	// Classic is true for a Classic Load Balancer.
 	Classic bool
-	// TerminatesTLS is true if the load balancer terminates TLS on port 443 with a certificate from AWS. Client certificates do not
-	// work on that port.
+	// TerminatesTLS is true if the load balancer terminates TLS on port 443 with a certificate from AWS. Client certificates do
+	// not work on that port.
 	TerminatesTLS bool
 }
 
@@ -233,8 +235,8 @@ func (r *report) add(ps ...Problem) { r.problems = append(r.problems, ps...) }
 
 func isError(p Problem) bool { return p.Severity == Error }
 
-// SummarizeProblems summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns the zero
-// value if there are none. The short form omits the YAML path if there is a line number.
+// SummarizeProblems summarizes problems in one sentence: their number and the first one, preferring a syntax error. It returns
+// the zero value if there are none. The short form omits the YAML path if there is a line number.
 func SummarizeProblems(problems []Problem) condition.Long {
 	if len(problems) == 0 {
 		return condition.Long{}

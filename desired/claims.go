@@ -81,7 +81,7 @@ func (c Claims) sharesWith(claim Claim, guest string) bool {
 // A Conflict is a claim that overlaps a claim of another cluster.
 type Conflict struct {
 	Claim Claim
-	// Owner is the name of the other cluster; see [Claims.Cluster].
+	// Owner is the name of the other cluster, or empty if its manifests cannot be read.
 	Owner string
 }
 
@@ -102,8 +102,8 @@ func FindConflict(cluster string, claims []Claim, others []Claims) (Conflict, bo
 	return Conflict{}, false
 }
 
-// isSharedBetween reports whether one of the owners shares the claim with the guest cluster, and either is the holder or
-// shares the claim with the holder too.
+// isSharedBetween reports whether one of the owners shares the claim with the guest cluster, and either is the holder (the
+// cluster with the overlapping claim) or shares the claim with the holder too.
 func isSharedBetween(claim Claim, guest, holder string, owners []Claims) bool {
 	return slices.ContainsFunc(owners, func(owner Claims) bool {
 		return owner.sharesWith(claim, guest) && (owner.Cluster == holder || owner.sharesWith(claim, holder))
@@ -155,7 +155,8 @@ func (l *claimList) add(kind, value, group, field string) {
 	}
 }
 
-// addFields adds a claim for each string in spec that matches the pattern; see [stringsAt].
+// addFields adds a claim for each string in spec that matches the pattern, a dotted path in which [] stands for every item of a
+// list.
 func (l *claimList) addFields(kind string, spec map[string]any, group, pattern string) {
 	values := stringsAt(spec, "spec", pattern)
 	for _, field := range slices.Sorted(maps.Keys(values)) {

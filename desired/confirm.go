@@ -19,10 +19,12 @@ var replacedAnnotations = map[string]string{
 	"resume":             "copy the ID from the status of the halted rollout",
 }
 
-// validateConfirmations accepts any text. An ID that matches nothing is harmless, and an error would block other changes.
+// validateConfirmations accepts any text for quorate.dev/confirm, in which users list the IDs that Quorate printed for risky
+// actions. An ID that matches nothing is harmless, and an error would block other changes.
 func validateConfirmations(manifest, string) string { return "" }
 
-// Confirmations returns the confirmation IDs that the user gave, scoped to this cluster's name, region and state store.
+// Confirmations returns the IDs with which the user has confirmed risky actions, scoped to this cluster's name, region and state
+// store.
 func (c Cluster) Confirmations() confirm.Scope {
 	return confirm.Scope{Cluster: c.Name + " " + c.Region + " " + NormalizeStore(c.ConfigBase), ConfirmationIDs: c.Policy.Confirm}
 }

@@ -73,7 +73,8 @@ func (m manifest) dnsRecords(rendered topology.Topology) []topology.Resource {
 	return records
 }
 
-// findLoadBalancer returns the network or Classic load balancer NAME.CLUSTER that kops rendered, or a zero Ref.
+// findLoadBalancer returns the network or Classic load balancer NAME.CLUSTER among the resources that kops generated, or a zero
+// Ref.
 func (m manifest) findLoadBalancer(rendered topology.Topology, name string) topology.Ref {
 	for _, kind := range []topology.Kind{topology.KindLoadBalancer, topology.KindClassicELB} {
 		if _, found := rendered.Get(m.resourceRef(kind, name)); found {

@@ -11,7 +11,7 @@ import (
 )
 
 // Documents returns the manifests as input for kops, one JSON text per document. spec.kubernetesVersion is replaced by
-// c.KubernetesVersion; see [Cluster.WithKubernetesVersion].
+// c.KubernetesVersion, which may be an intermediate version of an upgrade.
 func (c Cluster) Documents() []string {
 	spec := maps.Clone(c.manifest.Raw)
 	if spec == nil {

@@ -27,13 +27,14 @@ type DriftMode string
 const (
 	// FixDrift restores what the manifests specify.
 	FixDrift DriftMode = "fix"
-	// ReportDrift changes nothing until the correction is confirmed.
+	// ReportDrift changes nothing until a user confirms the correction.
 	ReportDrift DriftMode = "report"
 )
 
 var driftModeNames = []string{string(FixDrift), string(ReportDrift)}
 
-// DriftClasses are the risk classes, as package diff names them, for which a [DriftPolicy] can set a mode.
+// DriftClasses are the risk classes for which a [DriftPolicy] can set a mode. They rate how disruptive a change is, from least to
+// most. "rolling" replaces instances, and "quorum-affecting" touches etcd members.
 var DriftClasses = []string{"metadata", "in place", "rolling", "quorum-affecting", "destructive"}
 
 // A DriftPolicy is the value of quorate.dev/drift, such as "fix, rolling=report, destructive=report". The zero

@@ -22,7 +22,8 @@ const (
 
 // EtcdPolicy has the settings that keep etcd within its storage quota. The zero value is the default.
 type EtcdPolicy struct {
-	// DefragThreshold and DefragSchedule are the values of quorate.dev/etcd-defrag-threshold and quorate.dev/etcd-defrag-schedule.
+	// DefragThreshold and DefragSchedule are the values of quorate.dev/etcd-defrag-threshold and
+	// quorate.dev/etcd-defrag-schedule.
 	DefragThreshold string `json:"defragThreshold,omitempty"`
 	DefragSchedule  string `json:"defragSchedule,omitempty"`
 	// Quotas has ETCD_QUOTA_BACKEND_BYTES of each etcd cluster that sets it. A negative value means no limit, and is stored as

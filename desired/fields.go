@@ -38,7 +38,7 @@ func checkFields(docs kopsspec.Documents, schemaOf SchemaFunc) (problems []Probl
 		add(k.Cluster(), specDocument{source: k.Source})
 	}
 	for _, version := range slices.Sorted(maps.Keys(byVersion)) {
-		found, _ := checkDocuments(byVersion[version], version, schemaOf) // planning repeats the check and reports the error
+		found, _ := checkDocuments(byVersion[version], version, schemaOf) // [Cluster.CheckFields] returns the error later
 		problems = append(problems, found...)
 	}
 	return problems
@@ -68,7 +68,8 @@ func checkDocuments(documents []specDocument, version string, schemaOf SchemaFun
 }
 
 // CheckFields reports the unknown fields and wrong types for a version of kops, split into errors and warnings. It complements
-// [BuildChecked], because the version that renders a cluster is only certain once the state store has been read.
+// [BuildChecked], which checks against the annotated or default version, because the kops version that a cluster uses is only
+// certain once the state store has been read.
 func (c Cluster) CheckFields(kopsVersion string, schemaOf SchemaFunc) (fieldErrors, warnings []Problem, err error) {
 	documents := []specDocument{{source: c.manifest.Source}}
 	for _, g := range c.manifest.groups {

@@ -23,13 +23,16 @@ type ImageRequest struct {
 	// Name is spec.image. If the manifest has none, it is kops's default and Default is set.
 	Name    string
 	Default bool
-	// Follow is quorate.dev/follow-image: the group's, or else the cluster's.
+	// Follow makes the group get newer images without a commit. It is the group's quorate.dev/follow-image, or else the
+	// cluster's.
 	Follow bool
-	// ClusterRefresh and GroupRefresh are quorate.dev/refresh-image on the two documents.
+	// ClusterRefresh and GroupRefresh are quorate.dev/refresh-image on the Cluster and on the InstanceGroup. A changed value
+	// makes Quorate resolve Name again.
 	ClusterRefresh, GroupRefresh string
 }
 
-// An ImagePin is the AMI that a group is pinned to, and the request that it was resolved from. It is stored in [Settings].
+// An ImagePin is the AMI that a group is pinned to, and the request that it was resolved from. Quorate saves it in the state
+// store ([Settings]), so that the group keeps the AMI when its image name resolves to a newer one.
 type ImagePin struct {
 	AMI            string `json:"ami"`
 	Name           string `json:"name"`
@@ -37,12 +40,13 @@ type ImagePin struct {
 	GroupRefresh   string `json:"groupRefresh,omitempty"`
 	// Followed says that quorate.dev/follow-image chose the AMI.
 	Followed bool `json:"followed,omitempty"`
-	// Previous is the pin that a revert returns to. It is kept while the group still uses its AMI.
+	// Previous is the earlier pin, which the group returns to if the commit that changed the image is reverted. It is kept while
+	// the group still uses its AMI.
 	Previous *ImagePin `json:"previous,omitempty"`
 }
 
 // ImageRequests returns one request for each group with a launch template, in the order of the manifests. It returns nil until
-// kops has rendered the cluster.
+// c.Topology has the resources that kops generates.
 func (c Cluster) ImageRequests() (requests []ImageRequest) {
 	clusterValues := c.manifest.Metadata.Annotations
 	for _, g := range c.manifest.groups {
@@ -67,8 +71,8 @@ type PinnedImage struct {
 	Image string
 }
 
-// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology]. It also
-// sets FollowedImages.
+// WithImages returns a copy of the cluster whose launch templates get these images in the next call of [Cluster.WithTopology]. It
+// also sets FollowedImages.
 func (c Cluster) WithImages(images []PinnedImage) Cluster {
 	c.manifest.images = map[string]PinnedImage{}
 	c.FollowedImages = ""
@@ -124,8 +128,8 @@ type WrittenImage struct {
 	Architecture string
 }
 
-// WrittenImages returns spec.image of each instance group, in the order of the manifests. It works before kops has rendered the
-// cluster.
+// WrittenImages returns spec.image of each instance group, in the order of the manifests. It needs only the manifests, not kops's
+// output.
 func (c Cluster) WrittenImages() (images []WrittenImage) {
 	for _, g := range c.manifest.groups {
 		images = append(images, WrittenImage{g.Name(), g.Spec.Image, strings.Replace(architectureOf(g), "x86_64", "amd64", 1)})

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Annotations about resources that are managed outside Quorate.
+// Annotations about resources that are managed outside Quorate: which ones to leave alone, and which ones to remove.
 const (
 	lifecycleOverrides = "lifecycle-overrides"
 	removeUnmanaged    = "remove-unmanaged"
@@ -78,7 +78,8 @@ func (m manifest) coversControlPlane(all topology.LifecycleOverrides, o topology
 	})
 }
 
-// splitPatterns splits a value at commas and newlines. It does not split at spaces, which names of unmanaged items can contain.
+// splitPatterns splits a value at commas and newlines. It does not split at spaces, because quorate.dev/remove-unmanaged has
+// names such as "iam-role/nodes.* inlinePolicies[old]".
 func splitPatterns(value string) (patterns []string) {
 	for pattern := range strings.FieldsFuncSeq(value, func(c rune) bool { return c == ',' || c == '\n' }) {
 		if pattern = strings.TrimSpace(pattern); pattern != "" {

@@ -91,8 +91,9 @@ func stringsAt(value any, path, pattern string) map[string]string {
 	return found
 }
 
-// isSafeForKops reports whether kops may be run on the manifest, even if it has other errors. Every location must be remote,
-// and no name that becomes part of a path may escape its folder. If the result is false, a rule has reported an error.
+// isSafeForKops reports whether kops may be run on the manifest, even if it has other errors. Every location must be remote, and
+// no name that becomes part of a path may escape its folder. It reports no problems itself: the manifest's validation rules cover
+// the same cases.
 func (m manifest) isSafeForKops() bool {
 	var r report
 	stateStoreRule(m, &r)

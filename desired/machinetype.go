@@ -61,8 +61,8 @@ func architectureOf(g kopsspec.InstanceGroup) string {
 	return "x86_64"
 }
 
-// placeholderTypes makes up a description of each unlisted instance type for [Cluster.SketchRequest], so that kops accepts it. The
-// description copies a listed type of the same group, and supports every architecture.
+// placeholderTypes makes up a description of each unlisted instance type so that kops accepts it when it runs without access to
+// AWS. The description copies a listed type of the same group, and supports every architecture.
 func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	types := map[string]instancetype.Type{}
 	for _, g := range m.groups {
@@ -79,8 +79,8 @@ func (m manifest) placeholderTypes() map[string]instancetype.Type {
 	return types
 }
 
-// machineTypeRule warns about unlisted instance types. They are not errors, because AWS adds types every month, and a plan asks
-// AWS about them.
+// machineTypeRule warns about unlisted instance types. They are not errors, because AWS adds types every month, and Quorate asks
+// AWS about them when it plans changes.
 func machineTypeRule(m manifest, r *report) {
 	check := func(g kopsspec.InstanceGroup, path, names string) {
 		for name := range strings.SplitSeq(names, ",") {

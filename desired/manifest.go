@@ -20,15 +20,15 @@ type manifest struct {
 	sshKeys []kopsspec.SSHCredential
 	addons  []kopsspec.Object
 	region  string
-	// images has the pinned image of each launch template, by the template's name; see [Cluster.WithImages].
+	// images has the AMI that was chosen for each launch template, by the template's name; see [Cluster.WithImages].
 	images map[string]PinnedImage
 	// hasDecodeErrors is set if the file of the Cluster document, or of one of its groups, could not be fully decoded. The
-	// rules still run, but [Build] does not return the cluster.
+	// manifest is still validated, but [Build] does not return the cluster.
 	hasDecodeErrors bool
 }
 
-// assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error
-// for each document that belongs to no cluster.
+// assembleManifests decodes the files and groups their documents by cluster. It adds to r the decoding problems, and an error for
+// each document that belongs to no cluster. store is the default state store for clusters without configBase.
 func assembleManifests(store string, files []File, schemaOf SchemaFunc, r *report) []manifest {
 	var docs kopsspec.Documents
 	fileHasErrors := map[string]bool{}

@@ -140,7 +140,7 @@ func newDurationValidator(minimum, maximum time.Duration, message string) func(m
 var (
 	// With a lower age, a large group would be rolling most of the time, because its rollout takes hours.
 	validateInstanceAge = newDurationValidator(24*time.Hour, unbounded, `is no time of at least 24 hours; write hours, such as "720h" for 30 days`)
-	// A healthy instance takes about five minutes to boot. A lower limit would halt every rollout.
+	// A healthy instance takes about five minutes to boot. With a lower limit, every rolling update would stop as failed.
 	validateReadyWithin = newDurationValidator(5*time.Minute, unbounded, `is no time of at least 5 minutes; write one such as "20m", or remove the annotation for kops's 15 minutes`)
 	// With a lower age, a snapshot would expire before it completes. The upper bound is the maximum age of a nightly backup.
 	validateSnapshotAge = newDurationValidator(5*time.Minute, 24*time.Hour, `is no time from 5 minutes to 24 hours; write one such as "1h", or remove the annotation for 30 minutes`)

@@ -14,8 +14,8 @@ type rule struct {
 	check func(manifest, *report)
 }
 
-// rules are the checks that kops lacks. kops validates every manifest too, so its checks are not repeated here. The rules
-// reject what would harm a cluster, and what AWS would only reject later, in the middle of an apply.
+// rules are the checks that kops lacks. kops validates every manifest too, so its checks are not repeated here. The rules reject
+// what would harm a cluster, and what AWS would only reject later, when some changes are already made.
 var rules = slices.Concat(clusterRules, annotationRules, networkRules, etcdRules, groupRules, scalingRules, awsRules)
 
 // checkOwners reports documents that belong to no cluster, and clusters with a missing or duplicate name.

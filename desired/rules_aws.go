@@ -36,8 +36,8 @@ const (
 // kopsTagKey matches the keys of the tags that kops sets and depends on. kops itself only rejects them on instance groups.
 var kopsTagKey = regexp.MustCompile(`^(Name$|KubernetesCluster$|kubernetes\.io/cluster/|k8s\.io/role/|kops\.k8s\.io/)`)
 
-// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.WithTopology] checks
-// the number of tags, because that includes the tags that kops adds.
+// tagRule checks cloudLabels against AWS's rules for tags, and rejects kops's own tags on the Cluster. [Cluster.WithTopology]
+// checks the number of tags, because that includes the tags that kops adds.
 func tagRule(m manifest, r *report) {
 	for key := range m.Spec.CloudLabels {
 		if kopsTagKey.MatchString(key) {

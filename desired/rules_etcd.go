@@ -77,7 +77,7 @@ func etcdSpreadRule(m manifest, r *report) {
 func etcdBackupRule(m manifest, r *report) {
 	stores := map[string]string{}
 	for i, e := range m.Spec.EtcdClusters {
-		store := e.Backups.Store
+		store := NormalizeStore(e.Backups.Store)
 		if store == "" {
 			continue // kops's default is different for each etcd cluster
 		}

@@ -46,7 +46,7 @@ func groupNameRule(m manifest, r *report) {
 }
 
 // controlPlaneRule requires each control-plane group to be one instance in one zone, because an etcd volume attaches to one
-// instance and cannot leave its zone. The size may be zero if the whole cluster is stopped.
+// instance and cannot leave its zone. The size may be zero if it is zero for all control-plane groups, which stops the cluster.
 func controlPlaneRule(m manifest, r *report) {
 	for _, g := range m.controlPlaneGroups() {
 		minSize := intOrDefault(g.Spec.MinSize, 1)

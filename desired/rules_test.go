@@ -157,7 +157,7 @@ var cases = map[string][]ruleCase{
 		one(memberA, "    - name: a\n      instanceGroup: master-b\n", `spec.etcdClusters[0].etcdMembers[1].instanceGroup: members a and b of etcd cluster main are on one instance, group master-b`),
 	},
 	"etcd clusters have buckets of their own for backups": {
-		{[]edit{{"  - name: main\n", "  - name: main\n    backups: {backupStore: s3://b/x}\n"}, {"  - name: events\n", "  - name: events\n    backups: {backupStore: s3://b/x}\n"}},
+		{[]edit{{"  - name: main\n", "  - name: main\n    backups: {backupStore: s3://b/x}\n"}, {"  - name: events\n", "  - name: events\n    backups: {backupStore: s3://b/x/}\n"}},
 			`spec.etcdClusters[1].backups.backupStore: etcd clusters main and events would overwrite each other's backups`},
 	},
 	"control-plane nodes are spread over zones": {

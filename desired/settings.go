@@ -11,7 +11,8 @@ import (
 )
 
 // Settings are the part of a cluster's manifests that health checks and repairs need: how to reach the cluster, and how its
-// instances may be replaced. They are stored as JSON, so that checks and repairs continue without Git, kops or valid manifests.
+// instances may be replaced. Package reconcile saves them as JSON in the state store when it applies the manifests, so that
+// checks and repairs of broken instances continue without Git, kops or valid manifests.
 type Settings struct {
 	Name              string `json:"name"`
 	Region            string `json:"region"`
@@ -19,39 +20,41 @@ type Settings struct {
 	KeyStore          string `json:"keyStore,omitempty"`
 	SecretStore       string `json:"secretStore,omitempty"`
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// KopsVersion is the kops version that the manifests were applied with. A plan sets it; [Cluster.Settings] does not.
+	// KopsVersion is the kops version that the manifests were applied with.
 	KopsVersion string `json:"kopsVersion,omitempty"`
 	APIEndpoint
-	// PreviousAPI is the API endpoint from before a change that is still in progress, or nil. A plan sets it.
+	// PreviousAPI is the API endpoint from before a change that is still in progress, or nil.
 	PreviousAPI *APIEndpoint `json:"previousAPI,omitempty"`
 	// BackupStores has a URL for each etcd cluster, by name.
 	BackupStores map[string]string `json:"backupStores,omitempty"`
-	// VerifyBackups is [Policy.VerifyBackups], in nanoseconds.
+	// VerifyBackups is how often the etcd backups are tested, in nanoseconds; zero for never.
 	VerifyBackups time.Duration `json:"verifyBackups,omitempty"`
-	// Paused is the value of quorate.dev/paused.
+	// Paused is the user's reason for pausing changes to the cluster (quorate.dev/paused), or empty.
 	Paused string `json:"paused,omitempty"`
-	// WaitingRestore is the value of quorate.dev/restore while that restore has not started. A plan sets it.
+	// WaitingRestore is the value of quorate.dev/restore while that etcd restore has not started.
 	WaitingRestore string `json:"waitingRestore,omitempty"`
-	// Confirmations is the cluster's record of confirmation IDs. A plan sets it.
+	// Confirmations tracks the risky actions that users have confirmed by ID, so that each ID works only once.
 	Confirmations confirm.Record `json:"confirmations,omitzero"`
-	// Stopped is [Policy.Stopped].
+	// Stopped is true if all control-plane groups are scaled to zero.
 	Stopped bool `json:"stopped,omitempty"`
-	// Etcd is [Policy.Etcd].
+	// Etcd has the defragmentation settings and storage quotas of etcd.
 	Etcd EtcdPolicy `json:"etcd,omitzero"`
-	// Images has the pinned image of each Auto Scaling group. A plan sets it.
+	// Images has the AMI that each Auto Scaling group is pinned to, and the image name that it was resolved from.
 	Images map[topology.Ref]ImagePin `json:"images,omitempty"`
-	// UpgradeSteps has the Kubernetes versions of the remaining upgrade steps, by minor version. A plan sets it.
+	// UpgradeSteps has the intermediate Kubernetes versions that an upgrade across several minor versions still has to install,
+	// by minor version.
 	UpgradeSteps map[int]string `json:"upgradeSteps,omitempty"`
-	// VolumeSizes has a size in GiB for each etcd volume, by ID: the size it had when it was first seen, or the largest that
-	// the manifests have requested since, whichever is larger. A plan sets it.
+	// VolumeSizes has a size in GiB for each etcd volume, by ID: the size it had when it was first seen, or the largest that the
+	// manifests have requested since, whichever is larger.
 	VolumeSizes map[string]int `json:"volumeSizes,omitempty"`
-	// Digest is [Cluster.Digest], and Rolling has the rolling update settings of each group.
+	// Digest is a hash of the manifests' content, and Rolling has the rolling update settings of each group.
 	Digest  string                                  `json:"digest,omitempty"`
 	Rolling map[topology.Ref]topology.RollingUpdate `json:"rolling,omitempty"`
-	// Annotations are [Cluster.Annotations]. The state store has the rest of the manifests.
+	// Annotations are the quorate.dev annotations by instance group name, with those of the Cluster under "". The state store has
+	// the rest of the manifests.
 	Annotations map[string]map[string]string `json:"annotations,omitempty"`
 	// Inventory names the resources that the manifests specify, and those of earlier manifests that still exist on AWS. Quorate
-	// never deletes any other resource. It is set when the settings are saved.
+	// never deletes any other resource. Package reconcile sets it when it saves the settings.
 	Inventory []string `json:"inventory,omitempty"`
 }
 
@@ -64,7 +67,8 @@ type APIEndpoint struct {
 	SSLCertificate    string `json:"sslCertificate,omitempty"`
 }
 
-// Settings returns the settings that follow from the manifests. Fields that a plan sets are left empty.
+// Settings returns the settings that follow from the manifests alone. Package reconcile fills in the other fields, such as
+// KopsVersion, Images and Inventory, when it saves them.
 func (c Cluster) Settings() Settings {
 	spec := c.manifest.Spec
 	s := Settings{
@@ -84,8 +88,8 @@ func (c Cluster) Settings() Settings {
 	return s
 }
 
-// Cluster returns a [Cluster] with enough data to connect to it and observe it. The result has no manifests, so it cannot be
-// rendered or planned.
+// Cluster returns a [Cluster] with enough data to connect to it and read its resources from AWS. The result has no manifests, so
+// kops cannot compute its desired resources.
 func (s Settings) Cluster() Cluster {
 	c := Cluster{
 		Name: s.Name, Region: s.Region, ConfigBase: s.ConfigBase, KubernetesVersion: s.KubernetesVersion, API: s.API,

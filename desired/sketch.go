@@ -17,9 +17,9 @@ import (
 // range for benchmarks.
 const fallbackNetworkCIDR = "198.18.0.0/15"
 
-// SketchRequest returns a request that renders the cluster with kops without access to AWS. It assumes that everything the manifest
-// refers to by ID exists, and uses placeholders for values that only AWS knows. account is the AWS account ID, which manifests
-// do not contain.
+// SketchRequest returns a request for kops to compute the cluster's AWS resources without access to AWS. It assumes that
+// everything the manifest refers to by ID exists, and uses placeholders for values that only AWS knows. account is the AWS
+// account ID, which manifests do not contain.
 func (c Cluster) SketchRequest(account string) rendering.Request {
 	m := c.manifest
 	r := rendering.Request{
@@ -118,8 +118,8 @@ func (m manifest) placeholderNetwork() string {
 
 var ipv4Range = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}/\d{1,2}\b`)
 
-// HidePlaceholders replaces the address ranges that [Cluster.SketchRequest] makes up, and those that kops derives from them, in
-// a text that was rendered from a sketch.
+// HidePlaceholders replaces the address ranges that [Cluster.SketchRequest] makes up, and those that kops derives from them, with
+// "(read from AWS)". text describes the resources that kops computed for that request.
 func (c Cluster) HidePlaceholders(text string) string {
 	m := c.manifest
 	if m.Spec.NetworkID == "" {

@@ -6,7 +6,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsspec"
 )
 
-// AllowDowntime is the annotation that must be "true" before a cluster can be stopped.
+// AllowDowntime is the annotation that must be "true" before a cluster can be stopped, that is, have its control plane scaled to
+// zero.
 const AllowDowntime = annotationPrefix + allowDowntime
 
 func isScaledToZero(g kopsspec.InstanceGroup) bool {
@@ -42,7 +43,8 @@ func stopRule(m manifest, r *report) {
 	}
 }
 
-// StopsWithoutAllowDowntime reports whether the files have a cluster whose control plane is at zero, and that lacks [AllowDowntime].
+// StopsWithoutAllowDowntime reports whether the files have a cluster whose control plane is at zero, and that lacks
+// [AllowDowntime].
 func StopsWithoutAllowDowntime(files []File) bool {
 	return slices.ContainsFunc(assembleManifests("", files, nil, &report{}), func(m manifest) bool {
 		return m.isStopped() && slices.ContainsFunc(m.controlPlaneGroups(), func(g kopsspec.InstanceGroup) bool { return !m.allowsDowntime(g) })

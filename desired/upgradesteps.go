@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// upgradeStepVersions is the annotation with the intermediate versions of an upgrade, such as "1.32.9,1.33.5".
+// upgradeStepVersions is the annotation with the intermediate versions of a Kubernetes upgrade across several minor versions,
+// such as "1.32.9,1.33.5".
 const upgradeStepVersions = "upgrade-steps"
 
 // upgradeSteps returns the versions in quorate.dev/upgrade-steps, by minor version. It keeps only those below the minor version
@@ -51,8 +52,9 @@ func parseUpgradeSteps(value string) (upgradeSteps map[int]string, problem strin
 	return upgradeSteps, ""
 }
 
-// WithKubernetesVersion returns a copy of the cluster with another Kubernetes version. Its Topology only changes once kops renders it again. If
-// the version is malformed, WithKubernetesVersion returns problems and the cluster must not be used.
+// WithKubernetesVersion returns a copy of the cluster with another Kubernetes version. Its desired AWS resources (Topology) only
+// change once kops has run on it again. If the version is malformed, WithKubernetesVersion returns problems and the cluster must
+// not be used.
 func (c Cluster) WithKubernetesVersion(version string) (Cluster, []Problem) {
 	m := c.manifest
 	m.Spec.KubernetesVersion = version

@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// WithTopology returns the cluster with its Topology set. The topology has the resources that kops rendered, plus those that Quorate
-// adds: the DNS records and zone associations that kops creates as a side effect, alarms, scaling policies and scheduled
-// actions. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
+// WithTopology returns the cluster with its Topology set. The topology has the resources that kops generated (rendered), plus
+// those that Quorate adds: the DNS records and zone associations that kops creates as a side effect, alarms, scaling policies and
+// scheduled actions. It returns an error if a resource has more tags than AWS allows, or if the resources form no valid topology.
 func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 	m := c.manifest
 	var resources []topology.Resource
@@ -27,7 +27,7 @@ func (c Cluster) WithTopology(rendered topology.Topology) (Cluster, error) {
 }
 
 // customizeResource adds Quorate's own settings to a resource that kops rendered: the network plugin to the control plane's
-// security group, the pinned image to a launch template, and the tags for alarms and scaling to an Auto Scaling group.
+// security group, the chosen AMI to a launch template, and the tags for alarms and scaling to an Auto Scaling group.
 func (m manifest) customizeResource(r topology.Resource) topology.Resource {
 	switch typed := r.(type) {
 	case topology.SecurityGroup:

@@ -15,7 +15,7 @@ import (
 // as that replaces no nodes.
 func (p Plan) OnlyAdds(c Change) bool {
 	switch {
-	case p.RiskOf(c) > RiskInPlace: // this includes every rolling update
+	case p.RiskOf(c) > RiskInPlace: // it replaces instances, affects etcd quorum, or destroys something
 		return false
 	case c.Effect == Create, c.Effect == InPlace && c.Ref.Kind == topology.KindStoreFile:
 		return true

@@ -103,7 +103,7 @@ func (p Policy) predictAddonRolls(plan Plan, have topology.Topology, instances [
 
 // HasAddonRolls reports whether the plan's addon updates will replace instances that the plan itself does not.
 func (p Plan) HasAddonRolls() bool {
-	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace // the drift policy can remove the channel's change from the plan
+	return len(p.addonRolls) > 0 && p.Change(channelRef).Effect == InPlace // the change is absent if it is drift that is only reported
 }
 
 // WithAddonRolls returns the plan with the rollouts that its addon updates will cause. The result is for display and risk
@@ -124,7 +124,7 @@ func (p Plan) WithAddonRolls() Plan {
 	return p
 }
 
-// addonRisk returns the highest risk among the rollouts that c causes by updating addons.
+// addonRisk returns the highest risk (degree of disruption) among the rolling updates that c causes by updating addons.
 func (p Plan) addonRisk(c Change) Risk {
 	risk := RiskNothing
 	if c.Ref == channelRef && c.Effect == InPlace {

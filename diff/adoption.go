@@ -2,9 +2,9 @@ package diff
 
 import "github.com/quorate/quorate/topology"
 
-// versionPinChange returns the field change that pins a group from $Latest or $Default to a numbered launch template version.
-// It is only added to a group that rolls anyway. Following $Latest or $Default is not a difference by itself, because the
-// content of that version is what gets compared.
+// versionPinChange returns the field change that switches a group from $Latest or $Default to a numbered launch template version.
+// The caller adds it only to a group whose instances are replaced anyway. Following $Latest or $Default is not a difference by
+// itself, because the content of that version is what gets compared.
 func versionPinChange(want, have topology.AutoScalingGroup) []FieldChange {
 	if have.Follows == want.Follows {
 		return nil

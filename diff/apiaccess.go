@@ -77,7 +77,8 @@ func (a apiAccess) usesPrivateZone() bool { return a.dnsType == "Private" }
 func (a apiAccess) blocksWorkers() bool { return a.certificate != "" && a.workersUseBalancer }
 
 // classifyAPIAccess finds the settings in a change to the completed cluster spec that cut nodes or clients off from the
-// Kubernetes API. It gives each a reason and moves it to the front of c.Fields. Changes to other resources are left alone.
+// Kubernetes API. It gives each a message that explains the loss, and moves it to the front of c.Fields. Changes to other
+// resources are left alone.
 func (p Policy) classifyAPIAccess(c *Change) {
 	if c.Ref != (topology.StoreFile{Path: clusterFile}).Ref() || len(c.Fields) == 0 {
 		return

@@ -10,9 +10,11 @@ import (
 
 var autoScalingGroupFields = []fieldComparator{
 	compareFields(Roll, "launchTemplate", "template"),
-	// Boot files are corrected without replacing instances. If the template changes too, they are written when the group rolls.
+	// Boot files, the state store files that instances read at boot, are corrected without replacing instances. If the template
+	// changes too, they are written during the group's rolling update.
 	compareWith(bootFilesChange),
-	// A new mixed instances policy applies only to instances that are launched later. refuseSpotShare handles the exception.
+	// A new mixed instances policy applies only to instances that are launched later. The exception is a new share of on-demand
+	// instances, which refuseSpotShare forbids.
 	compareFields(InPlace, "mixed"),
 	// min and max are ignored while a scheduled action sets them; see hasScheduledBounds. The desired capacity is never
 	// compared.
@@ -39,7 +41,8 @@ func (c Change) OldTemplateCannotJoin() bool {
 	return before != "" && after != "" && before != after
 }
 
-// classifyDetachments allows any change to a group's load balancers or target groups. It adds a reason if one is detached.
+// classifyDetachments allows any change to a group's load balancers or target groups. If any is detached, it also returns a
+// condition that names them, which marks the change as destructive.
 func classifyDetachments(want, have []topology.Ref) (Effect, condition.Condition) {
 	var names []string
 	for _, ref := range have {
@@ -65,7 +68,7 @@ func bootFilesChange(want, have topology.AutoScalingGroup) []FieldChange {
 }
 
 // subnetChange compares the subnets of a group. Workers may move between zones. A control-plane group may only move between
-// subnets of its own zone, unless its etcd members move too; see allowVacatedGroup.
+// subnets of its own zone, so a change of zone is forbidden here. allowVacatedGroup later allows it if the etcd members move too.
 func subnetChange(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.Role == topology.ControlPlane && formatValue(want.Zones) != formatValue(have.Zones) {
 		return forbidChanges(condition.Of(condition.ControlPlaneMoves), "subnets")(want, have)

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Between returns the plan that turns the actual topology, have, into the desired topology, want. It uses instances to decide
-// which instances to replace, and why.
+// Between returns the plan that turns the cluster's actual AWS resources, have, into the desired ones, want. It uses instances to
+// decide which instances to replace, and why.
 func (p Policy) Between(want, have topology.Topology, instances []topology.Instance) Plan {
 	p.want = want
 	p.have = have
@@ -19,7 +19,7 @@ func (p Policy) Between(want, have topology.Topology, instances []topology.Insta
 }
 
 // buildPlan compares each resource of p.want with its counterpart in have, and then plans what spans several resources:
-// deletions, etcd member replacements and a cluster stop.
+// deletions, new volumes for etcd members, and scaling the whole cluster to zero.
 func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance) Plan {
 	var plan Plan
 	var overridden []topology.Ref
@@ -68,8 +68,8 @@ func (p Policy) buildPlan(have topology.Topology, instances []topology.Instance)
 	return plan
 }
 
-// isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a blocked
-// group, or it does not exist and its creation is deferred.
+// isPostponed reports whether a desired resource is left out of this plan: it exists and is the launch template of a group whose
+// image is deregistered, or it is (or depends on) a new worker group that must wait for the API servers to be upgraded.
 func (p Policy) isPostponed(want topology.Resource, exists bool, have topology.Topology) bool {
 	if exists {
 		return p.isBlockedTemplate(want.Ref())
@@ -86,6 +86,8 @@ func (p Policy) maxParallelGroups() int {
 	return highest
 }
 
+// addNotes adds the plan's informational messages: about groups that use $Latest or $Default, and about instances that are not
+// replaced now, or that will be at a scheduled time.
 func (p Policy) addNotes(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	plan.noteUnpinnedGroups(have)
 	p.noteBlocked(plan, have, instances)
@@ -124,9 +126,9 @@ func (p Policy) diffResource(want, have topology.Resource, found bool, instances
 	return c, c.Effect != None
 }
 
-// dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: size bounds that a
-// scheduled action has set, marker tags for scaling policies or alarms that still exist, and tags that a user added. It reports
-// whether any change remains.
+// dropExpectedDifferences removes the differences of an Auto Scaling group that need no correction: size bounds that a scheduled
+// action has set, tags that record that scaling policies or alarms exist while they still do, and tags that a user added. It
+// reports whether any change remains.
 func (c *Change) dropExpectedDifferences(want, have topology.Topology) bool {
 	group, ok := c.Have.(topology.AutoScalingGroup)
 	if !ok || len(c.Fields) == 0 {
@@ -156,7 +158,8 @@ func isUserAddedTag(path string, template topology.LaunchTemplate) bool {
 	return isTag && !onTemplate && !topology.IsSystemTag(key)
 }
 
-// updateEffect raises c.Effect to the strongest effect among c.Fields, and takes the reason from that field.
+// updateEffect raises c.Effect to the strongest effect among c.Fields (in place < roll < replace < forbid), and takes the reason
+// from that field.
 func (c *Change) updateEffect() {
 	for _, f := range c.Fields {
 		if f.Effect > c.Effect {
@@ -188,8 +191,9 @@ func (p Policy) planDeletions(plan *Plan, have topology.Topology) {
 	p.listUnmanaged(plan)
 }
 
-// planDeletion plans the deletion of a resource that is no longer desired. It skips shared resources and unmanaged ones that
-// are to be kept, forbids unsafe deletions, and lists the resource in plan.Kept if there is a reason to keep it.
+// planDeletion plans the deletion of a resource that is no longer desired. It skips resources that the cluster does not own, and
+// those added outside Quorate unless the user asked to remove them. It forbids unsafe deletions, and lists the resource in
+// plan.Kept if there is a reason to keep it.
 func (p Policy) planDeletion(plan *Plan, have topology.Resource) {
 	c := Change{Ref: have.Ref(), Effect: Delete, Have: have, Reason: condition.Of(condition.NoLongerWanted)}
 	refusal := checkDeletion(have, p.want)

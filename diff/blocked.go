@@ -6,8 +6,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// isFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if
-// its rollout is blocked, if its template has drifted and is left as found, or if it is a bastion of a stopped cluster.
+// isFrozen reports whether a group keeps its current template and instances regardless of the manifests. That is the case if its
+// image is deregistered, if its template was changed outside Git and that drift is only reported, or if it is a bastion that
+// keeps running while the cluster is scaled to zero.
 func (p Policy) isFrozen(group topology.AutoScalingGroup) bool {
 	if p.Blocked[group.Ref()].Code != "" || slices.Contains(p.KeptDrift[group.Ref()], TemplatePart) {
 		return true
@@ -21,7 +22,8 @@ func (p Policy) isBlockedTemplate(ref topology.Ref) bool {
 	return ref.Kind == topology.KindLaunchTemplate && p.Blocked[topology.AutoScalingGroup{Name: ref.Name}.Ref()].Code != ""
 }
 
-// noteBlocked adds to plan.Blocked, and to the notes, each group that would roll if its image were not deregistered.
+// noteBlocked adds to plan.Blocked, and to the notes, each group whose instances would be replaced if its image were not
+// deregistered.
 func (p Policy) noteBlocked(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](p.want) {
 		current, exists := topology.Find[topology.AutoScalingGroup](have, group.Ref())

@@ -10,7 +10,7 @@ import (
 )
 
 var classicELBFields = []fieldComparator{
-	// As in [loadBalancerFields], the AWS name only matters at creation and is not compared.
+	// The AWS name only matters at creation and is not compared.
 	forbidChanges(condition.Of(condition.ClassicImmutable), "internal"),
 	classifyField("subnets", forbidRemovals[topology.Ref](condition.Of(condition.ClassicImmutable))),
 	compareFields(InPlace, "securityGroups"),

@@ -6,8 +6,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// keepCurrentTemplate returns want with the template and boot files that the group has now, if the group is deferred or frozen.
-// Template changes in the manifests then make none of its instances outdated. Other resources are returned unchanged.
+// keepCurrentTemplate returns want with the launch template and the state store files that the group's instances boot from now,
+// if the group must not change yet. That is so if it is deferred (a worker group that waits for the API servers during a
+// Kubernetes upgrade) or frozen (for example because its image is deregistered). Template changes in the manifests then make none
+// of its instances outdated. Other resources are returned unchanged.
 func (p Policy) keepCurrentTemplate(want, have topology.Resource) topology.Resource {
 	group, ok := want.(topology.AutoScalingGroup)
 	current, exists := have.(topology.AutoScalingGroup)

@@ -17,7 +17,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// maxListedChanges is how many differences are listed for a file, or for the boot files of a group. The rest are only counted.
+// maxListedChanges is how many differences are listed for a file, or for all files that a group's instances boot from. The rest
+// are only counted.
 const maxListedChanges = 6
 
 // documentChanges compares two versions of a YAML file, and returns one change for each setting that differs. If the files
@@ -348,7 +349,8 @@ func displayRank(f FieldChange) int {
 	return at
 }
 
-// bootChanges returns a summary of the differences in the files that a group's instances boot from.
+// bootChanges returns a summary of the differences in the files that a group's instances boot from, or one placeholder change if
+// their desired content is not known yet.
 func bootChanges(want, have topology.AutoScalingGroup) []FieldChange {
 	if want.BootFilesPending != "" {
 		return []FieldChange{{Path: "bootFiles", Have: "as they are", Want: "not known yet: " + want.BootFilesPending, Effect: InPlace}}

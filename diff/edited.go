@@ -3,7 +3,8 @@ package diff
 import "github.com/quorate/quorate/topology"
 
 // EditedManifests returns the state store paths ("config", "instancegroup/NAME") of the manifests whose spec differs from the
-// stored one. The plan's changes to these files cannot be used for this, because kops adds defaults when it writes them.
+// stored one. Comparing the desired files with the stored ones would not show that, because kops adds defaults when it writes
+// them.
 func EditedManifests(documents []string, have topology.Topology) map[string]bool {
 	edited := map[string]bool{}
 	for _, text := range documents {

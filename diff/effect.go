@@ -11,13 +11,15 @@ const (
 	Create
 	// InPlace updates the resource without touching any instance.
 	InPlace
-	// Roll replaces the instances of a group in a rolling update, subject to the quorum gate.
+	// Roll replaces the instances of a group in a rolling update. Before it terminates a control-plane instance, Quorate checks
+	// that etcd would keep quorum.
 	Roll
 	// Replace deletes the resource and creates a new one in its place.
 	Replace
 	// Delete deletes the resource.
 	Delete
-	// Retire deletes an etcd volume once a snapshot of it has completed. Only [Teardown] plans it.
+	// Retire deletes an etcd volume once a snapshot of it has completed. It appears only in a plan that deletes the whole
+	// cluster.
 	Retire
 	// Forbid marks a change that is refused. Its reason says why, and what to do instead.
 	Forbid

@@ -30,7 +30,8 @@ type fieldComparator func(want, have topology.Resource) []FieldChange
 // otherwise.
 type changeClassifier[V any] func(want, have V) (Effect, condition.Condition)
 
-// compareFields returns a comparator that gives any difference in the named fields the same effect.
+// compareFields returns a comparator that gives any difference in the named fields the same effect, such as an update in place or
+// a replacement of the resource.
 func compareFields(effect Effect, names ...string) fieldComparator {
 	return compareWithReason(effect, condition.Condition{}, names)
 }

@@ -54,8 +54,8 @@ func refuseImmutableSettings(changes []FieldChange) []FieldChange {
 // of the setting's path, such as "main.version".
 //
 // It refuses to add or remove a whole etcd cluster. A new one would only reach quorum once the second control-plane node is
-// replaced, and the quorum gate would not release that node without quorum. It also refuses changes that make etcd-manager stop
-// all members or create a new, empty cluster.
+// replaced, and Quorate does not replace that node while an etcd cluster lacks quorum. It also refuses changes that make
+// etcd-manager stop all members or create a new, empty cluster.
 func checkEtcdClusterChange(path string, f FieldChange) condition.Condition {
 	name, setting, hasSetting := strings.Cut(path, ".")
 	switch {

@@ -41,7 +41,8 @@ var kindRules = map[topology.Kind]kindRule{
 // A kindRule is the entry of one resource kind in [kindRules].
 type kindRule struct {
 	fields []fieldComparator
-	// keepReason explains why resources of this kind are never pruned. It is empty for kinds that can be.
+	// keepReason explains why resources of this kind are kept when the manifests no longer have them. It is empty for kinds that
+	// are then deleted.
 	keepReason string
 }
 

@@ -37,9 +37,9 @@ func (c *Change) allowUnlaunchedRevert(unlaunched bool) {
 	c.recomputeEffect()
 }
 
-// refuseVersionSkips forbids rolling a group of API servers if the version of one of its instances cannot go to the desired
-// version. Comparing the groups is not enough: the group may have gone through several upgrades while its instances were never
-// replaced.
+// refuseVersionSkips forbids replacing a group's API servers if, for one of its instances, the desired Kubernetes version would
+// skip a minor version or be a downgrade. Comparing the groups is not enough: the group may have gone through several upgrades
+// while its instances were never replaced.
 func (c *Change) refuseVersionSkips(instances []topology.Instance) {
 	group, ok := c.Want.(topology.AutoScalingGroup)
 	i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == InstancesField })

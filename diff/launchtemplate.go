@@ -8,7 +8,7 @@ import (
 )
 
 // Every difference creates a new version of the launch template, which touches no instance. Instances are replaced when their
-// group is pinned to the new version, and that is a change to the group.
+// group switches to the new version, and that is a change to the group.
 var launchTemplateFields = []fieldComparator{
 	compareFields(InPlace, "image", "instanceType", "keyPair", "instanceProfile", "securityGroups", "associatePublicIP", "ipv6Addresses",
 		"blockDevices", "httpTokens", "httpHopLimit", "metadataIPv6", "monitoring", "ebsOptimized", "cpuCredits", "tenancy", "spot",
@@ -21,8 +21,8 @@ var launchTemplateFields = []fieldComparator{
 // OpaqueUserData is the prefix of both values of a user data change that cannot be described as a list of settings.
 const OpaqueUserData = "the content of template "
 
-// userDataChange compares user data, and shows template digests instead of the content. User data is long, and in an adopted
-// cluster it may contain secrets that must not appear on a pull request.
+// userDataChange compares user data, and shows template digests instead of the content. User data is long, and in a cluster that
+// Quorate did not create it may contain secrets that must not appear on a pull request.
 func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	if want.UserDataPending == "" && want.UserData == have.UserData {
 		return nil
@@ -36,8 +36,8 @@ func userDataChange(want, have topology.LaunchTemplate) []FieldChange {
 	return []FieldChange{change}
 }
 
-// etcdSetupChange reports a difference in etcdSetup only if nothing else causes a new template version. The change to the group
-// already describes the difference in a readable form.
+// etcdSetupChange reports a difference in etcdSetup, the digest of the etcd manifests and versions, only if nothing else causes a
+// new template version. The change to the group already describes the difference in a readable form.
 func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	change := FieldChange{Path: "etcdSetup", Have: have.EtcdSetup, Want: want.EtcdSetup, Effect: InPlace}
 	have.EtcdSetup = want.EtcdSetup
@@ -47,8 +47,8 @@ func etcdSetupChange(want, have topology.LaunchTemplate) []FieldChange {
 	return []FieldChange{change}
 }
 
-// describeUserDataChanges replaces the digests in each user data change with the settings that differ in the group's boot
-// files. The user data itself contains only a hash of those files.
+// describeUserDataChanges replaces the digests in each user data change with the settings that differ in the state store files
+// that the group's instances boot from. The user data itself contains only a hash of those files.
 func (p *Plan) describeUserDataChanges(want, have topology.Topology) {
 	for _, c := range p.Changes {
 		i := slices.IndexFunc(c.Fields, func(f FieldChange) bool { return f.Path == "userData" })

@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// applyLifecycles applies the lifecycle overrides to one resource. It returns want with the actual values in the fields that
-// Quorate does not manage, and adds a warning or a forbidden change to the plan if those fields differ. have is nil if the
-// resource does not exist. ok is false if there is nothing more to plan for the resource.
+// applyLifecycles applies the lifecycle overrides (as in kops update cluster --lifecycle-overrides) to one resource. It returns
+// want with the actual values in the fields that Quorate does not manage, and adds a warning or a forbidden change to the plan if
+// those fields differ. have is nil if the resource does not exist. ok is false if there is nothing more to plan for the resource.
 func (p Policy) applyLifecycles(plan *Plan, want, have topology.Resource) (_ topology.Resource, ok bool) {
 	ref := want.Ref()
 	if len(p.Lifecycles) == 0 || have == nil && topology.OwnershipOf(want) == topology.Shared {
@@ -51,6 +51,8 @@ func (p Policy) withActualTaskFields(want, have topology.Resource, task topology
 	})
 }
 
+// listDifferences returns the fields in which want and have differ. For a resource that the cluster does not own, only immutable
+// fields and the desired tags count.
 func listDifferences(want, have topology.Resource) []FieldChange {
 	if topology.OwnershipOf(want) == topology.Shared {
 		c, _ := diffSharedResource(Change{Ref: want.Ref(), Want: want, Have: have}, true)
@@ -118,13 +120,14 @@ func matchesAnyResource(o topology.LifecycleOverride, t topology.Topology) bool 
 	return false
 }
 
-// KeepOverridden removes from a teardown plan the deletions that lifecycle overrides prevent.
+// KeepOverridden removes from a plan that deletes the whole cluster the deletions that lifecycle overrides prevent.
 func (p *Plan) KeepOverridden(overrides topology.LifecycleOverrides) {
 	p.cancelProtectedDeletions(overrides, nil)
 }
 
 // cancelProtectedDeletions removes two kinds of deletions from the plan: those that a lifecycle override prevents, and those of
-// resources that an overridden or unmanaged resource depends on. It lists them in p.Kept, unless their lifecycle is Ignore.
+// resources that an overridden resource, or one added outside Quorate (unmanaged), depends on. It lists them in p.Kept, unless
+// their lifecycle is Ignore.
 func (p *Plan) cancelProtectedDeletions(overrides topology.LifecycleOverrides, unmanaged []topology.Resource) {
 	kept := map[topology.Ref]string{}
 	for _, r := range unmanaged {
@@ -166,7 +169,7 @@ func (p *Plan) ruleKeepReason(rule topology.SecurityGroupRule, kept map[topology
 	switch {
 	case slices.ContainsFunc(topology.Dependencies(rule), func(group topology.Ref) bool { return p.Change(group).Effect == Delete && kept[group] == "" }):
 		return ""
-	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a teardown cannot tell who added an untagged rule
+	case p.isTeardown && kept[rule.Group] != "" && len(rule.Tags) == 0: // a user may have added an untagged rule
 		return "its security group is not deleted"
 	}
 	return kept[rule.Ref()]

@@ -7,9 +7,10 @@ var listenerFields = []fieldComparator{
 	compareFields(InPlace, "targetGroup", "certificate", "sslPolicy"),
 }
 
-// classifyTLSTermination adds a reason when a listener starts or stops terminating TLS, which only the API's listener ever
-// does. The change to the cluster spec has the same reason. Repeating it here keeps the risk in the plan after the spec has
-// been written, and applies it to drift corrections too.
+// classifyTLSTermination allows any change of protocol. If the listener starts or stops terminating TLS, which only the API's
+// listener ever does, it also returns a condition that says that some clients lose access. The change to the cluster spec has the
+// same condition. Repeating it here keeps the change classified as destructive after the spec has been written, and when Quorate
+// corrects drift.
 func classifyTLSTermination(want, have string) (Effect, condition.Condition) {
 	switch {
 	case want == "TLS":

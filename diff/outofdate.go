@@ -19,7 +19,7 @@ type OldInstance struct {
 	// Surplus is set if the instance is terminated without a replacement.
 	Surplus bool
 	// Outdated is set if the instance was launched from another template than its group's desired one. It is not set for an
-	// instance that is merely too old, or that is already detached.
+	// instance that is merely too old, or that Quorate has already detached from its group to make AWS launch a replacement.
 	Outdated bool
 	// EnlargedVolumes lists the instance's etcd volumes that were or will be enlarged, in their desired state. Only the replacement
 	// instance can use the new size.
@@ -35,7 +35,7 @@ func ContainsInstance(old []OldInstance, m topology.Instance) bool {
 const InstancesField = "instances"
 
 // findOldInstances returns the instances of a group that are to be replaced, oldest first. There can be some even if the group
-// is already pinned to the desired template.
+// already launches from the desired template version.
 func (p Policy) findOldInstances(group topology.AutoScalingGroup, instances []topology.Instance) []OldInstance {
 	var old []OldInstance
 	for _, m := range instances {

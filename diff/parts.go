@@ -12,7 +12,8 @@ import (
 // A part is the smallest piece of a resource that a commit can change independently. Most fields are a part of their own, named
 // by the field's path. These parts span several fields.
 const (
-	// TemplatePart is everything that a group's instances are launched from: the template version and the boot files.
+	// TemplatePart is everything that a group's instances are launched from: the launch template version, and the state store
+	// files that they read at boot.
 	TemplatePart = "template"
 	// contentPart is the whole content of a state store file.
 	contentPart = "content"
@@ -56,7 +57,8 @@ func IsDocument(ref topology.Ref, part string) bool {
 	return isTemplate || slices.Contains(documents, part) || strings.HasPrefix(part, "inlinePolicies[")
 }
 
-// WithOnlyParts returns a copy of the change that is restricted to the given parts, with its effect recomputed.
+// WithOnlyParts returns a copy of the change that is restricted to the given parts, with its effect (such as in place or rolling
+// update) recomputed from the remaining fields.
 func (c Change) WithOnlyParts(parts []string) Change {
 	only := Change{Ref: c.Ref, Want: c.Want, Have: c.Have}
 	for _, f := range c.Fields {
@@ -77,8 +79,8 @@ func (c Change) WithOnlyParts(parts []string) Change {
 	return only
 }
 
-// keepAsFound returns a copy of want that has the values of have in the parts that [Policy.KeptDrift] lists for the resource. A
-// part that names one entry of a list keeps the whole list. Tags are kept individually.
+// keepAsFound returns a copy of want that has the values of have in the parts that were changed outside Git and must not be
+// corrected, which p.KeptDrift lists. A part that names one entry of a list keeps the whole list. Tags are kept individually.
 func (p Policy) keepAsFound(want, have topology.Resource) topology.Resource {
 	parts := p.KeptDrift[want.Ref()]
 	if have == nil || len(parts) == 0 {

@@ -22,23 +22,27 @@ type Plan struct {
 	Security []SecurityFinding
 	// Warnings are about resources that differ and have a lifecycle override, and about access that Quorate may lose.
 	Warnings []string
-	// Instances lists the instances that are terminated with the cluster. Only [Teardown] sets it.
+	// Instances lists the instances that are terminated with the cluster. It is empty unless the plan deletes the whole cluster.
 	Instances []topology.Instance
-	// isTeardown is set only by [Teardown]. It has no setter, so that no other plan can delete an etcd volume.
+	// isTeardown is set only by [Teardown], which plans the deletion of the whole cluster. It has no setter, so that no other
+	// plan can delete an etcd volume.
 	isTeardown bool
-	// relaxedGroups lists the groups whose rolling update settings are more permissive than the approved ones.
+	// relaxedGroups lists the groups whose rolling update settings are more permissive than those of the last commit that Quorate
+	// accepted.
 	relaxedGroups []topology.AutoScalingGroup
 	// ParallelGroups is how many worker groups may roll at once. Zero means one.
 	ParallelGroups int
 	// KeptOldInstances counts the outdated instances that stay because their groups have drainAndTerminate: false.
 	KeptOldInstances int
-	// Blocked has a reason for each rollout that the manifests ask for and that cannot begin; see [Policy.Blocked].
+	// Blocked has a condition for each group whose instances should be replaced, but cannot be because its image is deregistered.
 	Blocked []condition.Condition
-	// addonRolls are the rolling updates that will follow once the addons are updated; see [Plan.WithAddonRolls].
+	// addonRolls are the rolling updates that later plans will have, once this plan's addon updates have marked nodes as needing
+	// an update.
 	addonRolls []Change
 	// Notes are informational messages that require no change now.
 	Notes []Note
-	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. The plan then covers only this step.
+	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. The plan then goes only to the next minor
+	// version, which UpgradeStep describes.
 	UpgradeStep *UpgradeStep
 }
 
@@ -63,9 +67,10 @@ type Change struct {
 	// package decides which instances are old.
 	Old []OldInstance
 	// Revokes is set on the deletion of a security group rule that only revokes outside access: no node needs the rule, and no
-	// client needs it while moving to another endpoint. Such a deletion does not wait for a rollout.
+	// client needs it while moving to another endpoint. Quorate applies such a deletion without waiting for instances to be
+	// replaced.
 	Revokes bool
-	// Member is set for an etcd volume that is replaced.
+	// Member is set if an etcd volume is replaced by an empty one. It names the groups that run the etcd member before and after.
 	Member *MemberReplacement
 	// Want is nil for Delete, and Have is nil for Create.
 	Want, Have topology.Resource
@@ -133,7 +138,7 @@ func (c Change) RestoresEtcd() bool {
 	return c.Ref.Kind == topology.KindEtcdData && c.Effect == Replace
 }
 
-// ChangesTemplateVersion reports whether the change pins a group to another launch template version.
+// ChangesTemplateVersion reports whether the change switches a group to another launch template version.
 func (c Change) ChangesTemplateVersion() bool {
 	return c.Has("template") || c.Has("launchTemplate") || c.Has("follows")
 }

@@ -8,14 +8,16 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Policy holds the settings and observations that affect a plan, other than the two topologies. The zero value is the default.
+// Policy holds the settings and observations that affect a plan, other than the desired and the actual resources. The zero value
+// is the default.
 type Policy struct {
 	// KeepUnwanted disables pruning: owned resources that are no longer desired are listed in [Plan.Kept] instead of being
 	// deleted.
 	KeepUnwanted bool
 	// Now is when AWS was observed. If it is zero, no instance is replaced because of its age.
 	Now time.Time
-	// Rolling holds the rolling update settings of each group, including its roll-at times and maximum instance age.
+	// Rolling holds the rolling update settings of each group, including its maximum instance age and the times in
+	// quorate.dev/roll-at.
 	Rolling map[topology.Ref]topology.RollingUpdate
 	// Enlarged holds the etcd volumes that are larger than any version of the manifests asked for. They are not replaced by
 	// smaller ones unless ReplaceVolumes lists them.
@@ -34,14 +36,16 @@ type Policy struct {
 	ConfirmNetwork func(from, to string) (value string, confirmed bool)
 	// KeyARNs maps the KMS key aliases of etcd volumes to key ARNs.
 	KeyARNs map[string]string
-	// KeptDrift lists, by resource, the parts that have drifted and are to be left as they are in AWS; see [Change.PartOf].
+	// KeptDrift lists, by resource, the fields that were changed outside Git and are to be left as they are in AWS. Fields that
+	// change together share one name, such as "template"; see [Change.PartOf].
 	KeptDrift map[topology.Ref][]string
 	// UnlaunchedUpgrade is set if some groups have a newer Kubernetes version, but no API server was ever launched with it.
 	UnlaunchedUpgrade bool
-	// Deferred maps groups to the reason why they keep their current template for now, or are not created yet. Their other
-	// fields are compared as usual.
+	// Deferred has the worker groups that wait for the API servers during a Kubernetes upgrade, each with a message for the user.
+	// They keep their current template for now, or are not created yet. Their other fields are compared as usual.
 	Deferred map[topology.Ref]string
-	// Unmanaged is the result of [FindUnmanaged].
+	// Unmanaged lists the resources and list entries that were added outside Quorate. The plan keeps them unless their Remove is
+	// set.
 	Unmanaged []Unmanaged
 	// Lifecycles are the lifecycle overrides, which make Quorate only validate a resource, or ignore it.
 	Lifecycles topology.LifecycleOverrides
@@ -55,7 +59,7 @@ type Policy struct {
 	Stopped bool
 
 	want, have topology.Topology // the topologies being compared; set by Between
-	// markedByAddon maps instance IDs to the reason why an addon update will mark the node; see predictAddonRolls.
+	// markedByAddon maps instance IDs to the reason why an addon update will annotate their nodes with kops.k8s.io/needs-update.
 	markedByAddon map[string]string
 }
 

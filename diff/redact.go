@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// redacted replaces a secret value in a [SecurityFinding].
+// redacted replaces a secret value where a plan shows a security-sensitive change to the manifests.
 const redacted = "(redacted)"
 
 const (

@@ -34,8 +34,8 @@ func (p Plan) ReplacedVolumes(group topology.Ref) []Change {
 	return slices.DeleteFunc(slices.Clone(p.Changes), func(c Change) bool { return c.Member == nil || c.Member.From.Ref() != group })
 }
 
-// BeforeReplacements returns want with the pending member replacements undone, so that those control-plane groups and volumes
-// are where they run now. The quorum gate must observe these nodes, not ones that do not exist yet. The result may have
+// BeforeReplacements returns want with the pending member replacements undone, so that those control-plane groups and volumes are
+// where they run now. The check of etcd quorum must observe these nodes, not ones that do not exist yet. The result may have
 // dangling references.
 func (p Plan) BeforeReplacements(want topology.Topology) topology.Topology {
 	for _, c := range p.Changes {
@@ -83,8 +83,8 @@ func (p Policy) needsNewVolume(c Change) bool {
 	})
 }
 
-// planMemberReplacements turns the changes that AWS cannot apply to an existing volume into etcd member replacements, where
-// that is safe. If etcd has too few members, the changes stay forbidden with the reason from volumeFields.
+// planMemberReplacements turns the changes that AWS cannot apply to an existing volume into etcd member replacements, where that
+// is safe. If etcd has too few members, the changes stay forbidden.
 func (p Policy) planMemberReplacements(plan *Plan, have topology.Topology, instances []topology.Instance) {
 	if p.Restoring {
 		for i := range plan.Changes {
@@ -195,7 +195,8 @@ func (p Policy) findDestinationGroup(plan Plan, from topology.AutoScalingGroup, 
 }
 
 // checkReplacement returns the reason why the members cannot be replaced now, or the zero condition. A replacement cannot be
-// combined with a stop, a start or a version change, and every etcd-manager must be recent enough to accept an empty volume.
+// combined with scaling the cluster to or from zero, or with a version change, and every etcd-manager must be recent enough to
+// accept an empty volume.
 func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to topology.AutoScalingGroup) condition.Condition {
 	groups := topology.ControlPlaneGroups(have)
 	newestMinor := 0
@@ -229,8 +230,8 @@ func (p Policy) checkReplacement(plan Plan, have topology.Topology, from, to top
 	return condition.Condition{}
 }
 
-// CheckEtcdManager returns a condition if the etcd-manager version in the boot files is unknown, or too old to replace a member
-// whose volume is empty. Otherwise it returns the zero condition.
+// CheckEtcdManager returns a condition if the etcd-manager version in files, which a group's instances boot from, is unknown, or
+// too old to replace a member whose volume is empty. Otherwise it returns the zero condition.
 func CheckEtcdManager(instanceGroup string, files []topology.BootFile) condition.Condition {
 	switch version := topology.EtcdManagerVersion(files); {
 	case version == "":

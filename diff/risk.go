@@ -25,11 +25,11 @@ const (
 	RiskRolling
 	// RiskQuorum stops, adds or removes etcd members.
 	RiskQuorum
-	// RiskDestructive deletes a resource that holds state, instances or addresses, or cuts access; see
-	// [FieldChange.CutsAccess].
+	// RiskDestructive deletes a resource that holds state, instances or addresses, detaches a load balancer, removes a
+	// permission, or cuts access to the Kubernetes API.
 	RiskDestructive
-	// RiskSecurity applies to a plan with a [SecurityFinding]. It is outside the order of the other risks: [Plan.Risks]
-	// includes it, but [Plan.Risk] never returns it.
+	// RiskSecurity applies to a plan with a security finding: a change to the manifests that may widen access or weaken a
+	// protection. It is outside the order of the other risks: [Plan.Risks] includes it, but [Plan.Risk] never returns it.
 	RiskSecurity
 )
 
@@ -74,9 +74,10 @@ func (p Plan) RiskLabel() string {
 	return p.Risk().String()
 }
 
-// RecordRelaxedSettings records the groups whose rolling update settings are more permissive than the approved ones. Such a change does nothing
-// in AWS, but it has the same risk as rolling the group, because the next repair uses the new settings. Groups without approved
-// settings are skipped: they are new, or were never recorded.
+// RecordRelaxedSettings records the groups whose rolling update settings are more permissive than those in approved, which are
+// from the last commit that Quorate accepted. Such a change does nothing in AWS, but it has the same risk as rolling the group,
+// because Quorate uses the new settings the next time that it replaces instances. Groups without approved settings are skipped:
+// they are new, or were never recorded.
 func (p *Plan) RecordRelaxedSettings(want topology.Topology, rolling, approved map[topology.Ref]topology.RollingUpdate) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if earlier, recorded := approved[group.Ref()]; recorded && rolling[group.Ref()].Relaxes(earlier, group.Max) {

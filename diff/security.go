@@ -16,7 +16,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A SecurityFinding is a change to the manifests that widens access, weakens a protection, or that no rule classifies.
+// A SecurityFinding is a change to the manifests that widens access, weakens a protection, or edits a field that is not known to
+// be harmless.
 type SecurityFinding struct {
 	// Category is a short noun phrase, such as "network access".
 	Category string `json:"category"`
@@ -42,9 +43,9 @@ type Manifests struct {
 // maxSummary is the maximum length of [SecurityFinding.Summary] in characters.
 const maxSummary = 100
 
-// ClassifySecurity sets [Plan.Security] to the security findings between the applied and the wanted manifests, according to the
-// table in securityrules.go. If applied has no Cluster document, the cluster is new and fewer fields are reported; see
-// [isExpectedInNewCluster].
+// ClassifySecurity sets [Plan.Security] to the security findings between the applied and the wanted manifests, according to a
+// table of sensitive fields (securityrules.go). If applied has no Cluster document, the cluster is new, and fields that every new
+// cluster sets, such as its network and images, are not reported.
 func (p *Plan) ClassifySecurity(applied, wanted Manifests) {
 	have := parseManifests(applied)
 	want := parseManifests(wanted)

@@ -1,6 +1,6 @@
 package diff
 
-// Everything that a rule allows is part of its name, so only its tags can differ.
+// Quorate names a rule after everything that it allows, so a changed rule is a new resource, and only its tags can differ.
 var securityGroupRuleFields = []fieldComparator{
 	missingTags,
 }

@@ -12,7 +12,8 @@ import (
 var grantingKinds = strings.Fields(workloadKinds + ` batch/Job batch/CronJob /Pod /Service /Secret networking.k8s.io/Ingress
 	rbac.authorization.k8s.io/Role rbac.authorization.k8s.io/RoleBinding rbac.authorization.k8s.io/ClusterRole rbac.authorization.k8s.io/ClusterRoleBinding`)
 
-// classifyObjects returns one finding for each addon object with a sensitive change. The finding shows the whole object.
+// classifyObjects compares the Kubernetes objects among the manifests (addons), and returns one finding for each object with a
+// change that is not known to be harmless. The finding shows the whole object.
 func classifyObjects(have, want map[string]map[string]any) (findings []SecurityFinding) {
 	for _, key := range unionKeys(have, want) {
 		before := have[key]

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// The values of [SecurityFinding.Category]. A harmless field gives no finding.
+// The values of [SecurityFinding.Category]. A finding tells reviewers that a change to the manifests is security-sensitive. A
+// harmless field gives none.
 const (
 	harmless         = ""
 	networkAccess    = "network access"

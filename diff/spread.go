@@ -66,8 +66,8 @@ func isOutsideGroupZones(group topology.AutoScalingGroup, m topology.Instance) b
 	return len(group.Zones) > 0 && m.Zone != "" && !slices.Contains(group.Zones, m.Zone)
 }
 
-// planGroupDrains marks the instances of each deleted non-control-plane group as surplus, so that they are drained at the
-// group's rolling update pace before the group is deleted.
+// planGroupDrains marks the instances of each deleted non-control-plane group as surplus (terminated without a replacement), so
+// that they are drained at the group's rolling update pace before the group is deleted.
 func (p *Plan) planGroupDrains(instances []topology.Instance) {
 	for i, c := range p.Changes {
 		group, ok := c.Have.(topology.AutoScalingGroup)

@@ -8,11 +8,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// stopField is the path of the pseudo-field that lists the instances of a group that are terminated because the cluster stops.
+// stopField is the path of the pseudo-field that lists the instances of a group that are terminated because the cluster stops,
+// that is, because the manifests scale it to zero.
 const stopField = "stop"
 
-// Stops reports whether the change scales a group to zero because the cluster stops. Any other difference in the group is left
-// to the plan that follows the stop.
+// Stops reports whether the change scales a group to zero because the cluster stops. Quorate applies any other difference in the
+// group in a later reconcile.
 func (c Change) Stops() bool { return c.Effect != Forbid && c.Has(stopField) }
 
 // Stops reports whether the plan scales any group to zero because the cluster stops.

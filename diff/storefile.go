@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// State store files are compared setting by setting; see document.go.
+// State store files are compared as YAML, with one change for each setting that differs.
 var storeFileFields = []fieldComparator{
 	compareWith(func(want, have topology.StoreFile) []FieldChange {
 		if want.Pending != "" {

@@ -73,8 +73,8 @@ func boolToInt(b bool) int {
 }
 
 // refuseSpotShare forbids a mixed instances policy that changes how many of the running instances are on-demand. Auto Scaling
-// would replace instances itself (see the API reference of UpdateAutoScalingGroup), ignoring the quorum gate and the group's
-// rolling update settings.
+// would replace instances itself (see the API reference of UpdateAutoScalingGroup), ignoring etcd quorum and the group's rolling
+// update settings.
 func (c *Change) refuseSpotShare(instances []topology.Instance) {
 	want, _ := c.Want.(topology.AutoScalingGroup)
 	have, _ := c.Have.(topology.AutoScalingGroup)

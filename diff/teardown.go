@@ -9,8 +9,8 @@ import (
 
 const storeKeptReason = "the cluster's folder in the state store stays, with its keys and the backups of etcd; kops delete cluster removes it"
 
-// Teardown returns the plan that deletes a cluster with all the resources that it owns. Shared resources, the state store and a
-// snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
+// Teardown returns the plan that deletes a cluster with all the resources that it owns. Resources that it does not own, the state
+// store and a snapshot of each etcd volume are kept. No other plan deletes an etcd volume.
 func Teardown(have topology.Topology, instances []topology.Instance) Plan {
 	plan := Plan{Instances: instances, isTeardown: true}
 	for ref, h := range have.All() {
@@ -40,8 +40,8 @@ func (p *Plan) keepIfInStateStore(ref topology.Ref) bool {
 	return stored
 }
 
-// explainCancelledTeardown adds a reason to the changes of etcd volumes if a volume's tag shows that a teardown had started.
-// The reason tells the user what happens to the data.
+// explainCancelledTeardown adds a message to the changes of etcd volumes if a volume's tag shows that Quorate had started to
+// delete the cluster, which the manifests now keep. The message tells the user what happens to the data.
 func (p *Plan) explainCancelledTeardown(have topology.Topology) {
 	teardownStarted := slices.ContainsFunc(topology.Of[topology.Volume](have), func(v topology.Volume) bool { return v.Tags[topology.TagRetired] != "" })
 	for i := range p.Changes {

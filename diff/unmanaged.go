@@ -14,7 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Item is a whole resource, or one entry in a field that users may add to; see [additiveFields].
+// An Item is a whole resource, or one entry in a field that users may add to outside Quorate, such as an inline policy of an IAM
+// role.
 type Item struct {
 	Ref topology.Ref `json:"ref"`
 	// Field is the JSON name of the field, and Key is the name of the entry in it. Both are empty for a whole resource.

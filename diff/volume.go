@@ -9,9 +9,9 @@ import (
 
 const volumeKeptReason = "Quorate keeps etcd volumes, so that a member that is added again finds its data; to remove it, delete the volume by hand in EC2 once it is detached and its member has left etcd"
 
-// Changes that AWS cannot apply to a volume are forbidden here. planMemberReplacements allows them if the etcd member can be
-// replaced. Tags must match exactly, as in kops: an extra k8s.io/etcd tag would make etcd-manager treat the volume as a
-// member's.
+// Changes that AWS cannot apply to a volume are forbidden here. planMemberReplacements later allows them if the etcd member can
+// get a new, empty volume instead. Tags must match exactly, as in kops: an extra k8s.io/etcd tag would make etcd-manager treat
+// the volume as a member's.
 var volumeFields = []fieldComparator{
 	forbidChanges(condition.Of(condition.EtcdVolumeReassigned), "etcdCluster", "member"),
 	classifyField("members", classifyMemberList),
@@ -33,7 +33,7 @@ func classifyVolumeSize(want, have int) (Effect, condition.Condition) {
 
 // kmsKeyChange compares the KMS key only if the manifest names one. AWS reports a key for every encrypted volume, and Quorate
 // cannot tell whether that is the account's default. AWS reports the key's ARN, which ends in the key ID, so the manifest may
-// have either. For aliases, see resolveKeyAlias.
+// have either. A key alias has already been replaced by the ARN.
 func kmsKeyChange(want, have topology.Volume) []FieldChange {
 	key := want.KMSKey
 	if key == "" || key == have.KMSKey || strings.HasSuffix(have.KMSKey, ":key/"+key) {

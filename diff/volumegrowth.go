@@ -4,7 +4,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// volumeGrownReason is the replacement reason of an instance for which [Policy.grownVolumes] returns any volume.
+// volumeGrownReason tells the user why an instance is replaced whose etcd volumes are enlarged after it has mounted them.
 const volumeGrownReason = "launched with smaller etcd volumes"
 
 // grownVolumes returns the etcd volumes that are, or will be, larger than the file systems that the instance has mounted from

@@ -18,8 +18,8 @@ import (
 // rulesContext is the context of the commit status about the rules in quorate.yaml.
 const rulesContext = "quorate/rules"
 
-// recordProgress gives the outcome of a reconcile to the promotion rules, and schedules the clusters that were waiting for that
-// outcome. It also posts a status if the rules were overridden.
+// recordProgress reports the outcome of a reconcile to the evaluator of quorate.yaml, which decides in what order clusters
+// change. It schedules the clusters that were waiting for that outcome, and posts a commit status if a user overrode the rules.
 func (s *controller) recordProgress(ctx context.Context, head gitrepo.Commit, want desired.Cluster, r reconcile.Result) {
 	if ctx.Err() != nil {
 		return // a reconcile that a shutdown interrupted says nothing about the cluster
@@ -54,8 +54,8 @@ func (s *controller) readRules(ctx context.Context, commit gitrepo.Commit) (prom
 	return book, true
 }
 
-// acceptRules gives the rules and the clusters of a new head to the promotion rules. It returns the clusters that may no longer
-// have to wait. The caller must hold s.mu.
+// acceptRules gives the rules and the clusters of a newly read commit to the evaluator of quorate.yaml. It returns the clusters
+// that may no longer have to wait. The caller must hold s.mu.
 func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook) []string {
 	var clusters []promotion.Cluster
 	for name, m := range s.clusters {
@@ -71,7 +71,8 @@ func (s *controller) acceptRules(commit gitrepo.Commit, book promotion.Rulebook)
 	return s.cfg.Promotion.SetHead(commit, book, slices.AppendSeq(clusters, maps.Values(s.foreign)))
 }
 
-// describeInvalidUnit returns a placeholder that stands for a unit with invalid manifests in the promotion rules.
+// describeInvalidUnit returns a placeholder cluster for a folder or file of invalid manifests. Clusters that must change after it
+// then keep waiting.
 func describeInvalidUnit(path string, u manifests.Unit) promotion.Cluster {
 	file := u.Errors()[0].File
 	if u.Template != nil {

@@ -27,8 +27,9 @@ func newStartRecord(result reconcile.Result, commit, author string) audit.Record
 	return record
 }
 
-// auditReconcile closes the audit record of a finished reconcile. A reconcile that failed before it changed anything is marked as
-// interrupted. Otherwise a record is written only if something was changed, was refused or failed.
+// auditReconcile writes the outcome of a finished reconcile to the audit log. If the reconcile failed and reports no change, the
+// record that it opened, if any, is closed as interrupted. Otherwise a record is written only if something was changed, was
+// refused or failed.
 func (s *controller) auditReconcile(ctx context.Context, commit gitrepo.Commit, reason schedule.Reason, want desired.Cluster, r reconcile.Result, began time.Time) {
 	s.writeAuditLog(context.WithoutCancel(ctx), want.Name, func(ctx context.Context) error {
 		record, worthRecording := buildAuditRecord(r)
@@ -81,8 +82,8 @@ func fillRecord(r reconcile.Result, record *audit.Record, c desired.Cluster, com
 	}
 }
 
-// auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity during its
-// teardown. It returns nil if the cluster was not observed, or if an operator must first confirm its identity.
+// auditedIdentity returns the account, region and VPC in which the cluster was observed, or an empty identity while it is being
+// deleted. It returns nil if the cluster was not observed, or if an operator must first confirm its identity.
 func auditedIdentity(r reconcile.Result) *audit.Identity {
 	planned := r.Planned
 	observed := planned.Identity.Identity
@@ -145,7 +146,8 @@ func buildAuditRecord(r reconcile.Result) (audit.Record, bool) {
 	return record, true
 }
 
-// auditStepOf converts the outcome of a step for the audit log. If the plan is forbidden, the step is recorded as refused.
+// auditStepOf converts the outcome of a step for the audit log. forbidden means that the plan has a change that Quorate refuses
+// to make; the step is then recorded as refused.
 func auditStepOf(o apply.Outcome, forbidden bool) audit.Step {
 	s := audit.Step{
 		Ref: o.Ref.String(), Effect: o.Effect.String(), State: string(o.State), Reason: o.Reason.String(), Code: string(o.Reason.Code), Zone: o.Zone,

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// Backup stores are listed once in ten Git poll intervals, within these bounds.
+	// The service checks for etcd backups to verify once in ten Git poll intervals, within these bounds.
 	minBackupPoll, maxBackupPoll = time.Second, 5 * time.Minute
 	// verifyTimeout bounds the downloads and restores of one cluster.
 	verifyTimeout = 2 * time.Hour
@@ -34,12 +34,12 @@ const verificationOff, verificationPending = "off", "pending"
 type backupReport struct {
 	result  string
 	problem condition.Condition
-	// commit is the head at the time of the report.
+	// commit is the branch commit that the service was applying at the time of the report.
 	commit string
 }
 
-// watchBackups periodically verifies the backups of the clusters that have opted in, until ctx ends. It takes neither a worker
-// nor a cluster's lease, so it never delays a reconcile.
+// watchBackups periodically test-restores the etcd backups of the clusters that have opted in, until ctx ends. It takes neither a
+// reconcile worker nor a cluster's lock, so it never delays a reconcile.
 func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	etcdbackup.RemoveLeftovers()
 	s := r.service
@@ -76,7 +76,7 @@ func (r *repository) watchBackups(ctx context.Context, c *controller) {
 	}
 }
 
-// acceptedClusters returns a copy of the inventory, and the hash of the head.
+// acceptedClusters returns a copy of the saved list of managed clusters, by name, and the hash of the commit being applied.
 func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,7 +84,8 @@ func (s *controller) acceptedClusters() (map[string]inventoryEntry, string) {
 }
 
 // verifyBackups runs the backup verifications that are due for a cluster, and returns a summary and the rows for the UI. It uses
-// the last accepted settings, so neither a pull request nor an unapproved commit can cause a backup to be opened.
+// the settings of the manifests that were last allowed to be applied, so neither a pull request nor an unapproved commit can
+// cause a backup to be opened.
 func (r *repository) verifyBackups(ctx context.Context, cluster desired.Cluster) (backupReport, []web.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()

@@ -18,32 +18,37 @@ import (
 )
 
 const (
-	// minFleetSize is the number of clusters in one account and region from which they are checked as a fleet, by listing the
-	// whole account. Fewer clusters are fully reconciled in every check, which costs little and reads every field each time.
+	// minFleetSize is the number of clusters in one account and region from which they form a fleet: a drift check then lists the
+	// AWS resources of the whole account once for all of them. Fewer clusters are each fully reconciled in every check.
 	minFleetSize = 5
 	// maxSpread bounds the time over which one scheduled check is spread, so that a nightly check ends during the night.
 	maxSpread = 8 * time.Minute
-	// probesPerWorker is how many quick checks run at once for each worker of --parallel. A quick check spends most of its time
-	// waiting between two probes of etcd.
+	// probesPerWorker is how many quick checks run at once for each worker of --parallel. A quick check probes the health of a
+	// fleet's cluster whose AWS resources have not changed, without planning. It spends most of its time waiting between two
+	// probes of etcd.
 	probesPerWorker = 4
 )
 
 // fleetConfig is what a controller needs for quick checks.
 type fleetConfig struct {
-	// Inventory returns the inventory of a cluster's account. If the field is nil, every check is a full reconcile.
+	// Inventory returns the lister of all resources in a cluster's AWS account and region. If the field is nil, every check is a
+	// full reconcile.
 	Inventory func(desired.Cluster) *inventory.Account
-	// QuickCheck is [reconcile.Reconciler.QuickCheck]. It runs on the Probes queue.
+	// QuickCheck probes a cluster's health and changes nothing. An error means that the cluster needs a full reconcile. It runs
+	// on the Probes queue.
 	QuickCheck func(context.Context, desired.Cluster, *reconcile.Baseline) (reconcile.Result, error)
 	Probes     *queue.Queue
 	// OnQuickCheck is called after a quick check that found no change, unless a reconcile was queued in the meantime.
 	OnQuickCheck func(ctx context.Context, c desired.Cluster, commit string, r reconcile.Result, took time.Duration)
-	// Rotation and FullCheck are [Config.RotationInterval] and [Config.FullCheckInterval].
+	// Rotation is how often each cluster rereads the resources that AWS cannot list for a whole account. FullCheck is how often
+	// it is fully reconciled even if nothing has changed.
 	Rotation, FullCheck time.Duration
 }
 
 // checkState is what scheduled drift checks remember about a cluster. It is guarded by controller.mu.
 type checkState struct {
-	// baseline is what a quick check compares AWS with. It is nil unless the last reconcile produced one.
+	// baseline is a snapshot of the cluster's AWS resources and health, for drift checks to compare with. It is nil unless the
+	// last reconcile took one, which it does only if it finds nothing to do.
 	baseline *reconcile.Baseline
 	// lastReconcile is when the last reconcile began.
 	lastReconcile time.Time
@@ -113,8 +118,8 @@ func (s *controller) checkAll(ctx context.Context) {
 	}
 }
 
-// checkFleet lists an account, and immediately reconciles the clusters that have changed in AWS. It spreads the checks of the
-// other clusters over the drift interval.
+// checkFleet lists the resources of an AWS account, and immediately reconciles the clusters that have changed in AWS. It spreads
+// the checks of the other clusters over the drift interval.
 func (s *controller) checkFleet(ctx context.Context, account *inventory.Account, fleet []clusterCheck) {
 	began := time.Now()
 	interval := s.cfg.Schedule.DriftInterval()
@@ -160,8 +165,8 @@ func markDue(fleet []clusterCheck, now time.Time, interval, period time.Duration
 	}
 }
 
-// reconcileChanged compares the selected clusters with their baselines, and queues a reconcile of those that differ. It returns
-// the remaining clusters.
+// reconcileChanged compares the AWS resources of the selected clusters with their snapshots from the last reconcile, and queues a
+// reconcile of those that differ. It returns the remaining clusters.
 func (s *controller) reconcileChanged(ctx context.Context, fleet []clusterCheck, compare func(context.Context, []*inventory.Baseline) (map[*inventory.Baseline]string, error), selected func(clusterCheck) bool) []clusterCheck {
 	var baselines []*inventory.Baseline
 	for _, c := range fleet {
@@ -219,8 +224,9 @@ func (s *controller) startCheck(ctx context.Context, c clusterCheck, rotation *i
 	}
 }
 
-// quickCheck checks one cluster against its baseline. It queues a reconcile if anything has changed, and otherwise reports the
-// cluster as up to date. Requests use jobCtx, the context of the queue's job. Queued reconciles use ctx, the controller's.
+// quickCheck probes the health of one cluster and, if that is due, rereads its resources that AWS cannot list for a whole
+// account. It queues a reconcile if anything has changed, and otherwise reports the cluster as up to date. Requests use jobCtx,
+// the context of the queue's job. Queued reconciles use ctx, the controller's.
 func (s *controller) quickCheck(ctx, jobCtx context.Context, c clusterCheck, want desired.Cluster, rotation *inventory.Rotation, checkBegan time.Time) {
 	if ctx.Err() != nil {
 		return

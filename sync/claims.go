@@ -32,7 +32,8 @@ func OpenClaims(doc *state.Document, repositories []string) (*Claims, error) {
 	return c, nil
 }
 
-// Claimant is one repository's access to the [Claims]. A nil Claimant never has a conflict.
+// Claimant is one repository's access to the [Claims]. A nil Claimant, which a service with one repository uses, owns every
+// cluster.
 type Claimant struct {
 	claims      *Claims
 	repository  string
@@ -94,7 +95,8 @@ func (c *Claimant) hasStaleClaims() bool {
 	return !maps.EqualFunc(c.claims.findOtherClaimants(c), c.otherOwners, slices.Equal)
 }
 
-// isOwnedElsewhere reports whether another repository owns the cluster. This repository's own pinned refs do not count.
+// isOwnedElsewhere reports whether another repository owns the cluster. Other branches, tags or commits of this repository, to
+// which an operator has pinned clusters, do not count.
 func (c *Claimant) isOwnedElsewhere(cluster string) bool {
 	if c == nil {
 		return false

@@ -39,7 +39,7 @@ type controllerConfig struct {
 	Repository Repository
 	// Path is the folder of the repository that holds the clusters; empty for all of it.
 	Path string
-	// Shard is set if other services may manage the rest of the repository.
+	// Shard is set if this service is a shard: it manages only Path, and other services may manage the rest of the repository.
 	Shard *promotion.Shard
 	// Own, if set, reports whether a cluster is managed from this ref. The controller ignores the other clusters.
 	Own func(cluster string) bool
@@ -50,20 +50,21 @@ type controllerConfig struct {
 	Pending func() []commitstatus.Status
 	// Statuses returns the latest status of each context on a commit.
 	Statuses func(commit string) []commitstatus.Status
-	// Title names the ref among the refs of the service. It is empty if there is only one.
+	// Title distinguishes this controller's Git ref from the others that the service watches. It is empty if there is only one.
 	Title string
 	// Auditor, if set, records the outcome of each reconcile.
 	Auditor audit.Recorder
 	// Signatures, if set, decides whether a commit may be applied at all.
 	Signatures *signature.Verifier
-	// Promotion evaluates the rules of the repository. Each reconcile asks it for approval.
+	// Promotion evaluates the approval rules in quorate.yaml. Each reconcile asks it for approval.
 	Promotion *promotion.Promotion
 	Schedule  *schedule.Schedule
-	// Inventory stores the clusters that were accepted from this ref.
+	// Inventory saves the list of this ref's clusters, each with the region and state store where it was last allowed to be
+	// applied.
 	Inventory document
 	// Run performs one reconcile.
 	Run func(context.Context, task) reconcile.Result
-	// Judge, if set, finds further problems in manifests that already have an error.
+	// Judge, if set, runs kops to find further problems in manifests that already have an error.
 	Judge desired.ValidateFunc
 	// Expand expands the templates of clusters.
 	Expand templates.ExpandFunc
@@ -80,12 +81,13 @@ type controllerConfig struct {
 	// OnTurn is called before each poll of the repository, as a sign of life. OnPoll is called with the result of the poll.
 	OnTurn func()
 	OnPoll func(commit string, err error)
-	// OnHead is called when a commit is accepted or the set of clusters changes. It gets the head, its manifests by path, and the
-	// names of the managed clusters.
+	// OnHead is called when the controller moves to a new commit, its head, or the set of clusters changes. It gets the head, its
+	// manifests by path, and the names of the managed clusters.
 	OnHead func(commit gitrepo.Commit, units map[string]manifests.Unit, clusters []string)
 	// OnRemoved is called when a cluster is no longer managed. It must not call the controller.
 	OnRemoved func(cluster string)
-	// Leads is called before each poll of the repository. While it returns false, the repository is not polled.
+	// Leads reports whether this replica is the active one. It is called before each poll of the repository. While it returns
+	// false, the repository is not polled.
 	Leads func(context.Context) bool
 }
 
@@ -106,12 +108,12 @@ type controller struct {
 	inventory   map[string]inventoryEntry    // by name
 	foreign     map[string]promotion.Cluster // the clusters of other shards, by name
 	removing    map[string]bool              // the clusters whose removal has not been posted yet
-	checking    map[*inventory.Account]bool  // the fleets whose scheduled check has not ended
+	checking    map[*inventory.Account]bool  // the AWS accounts whose scheduled drift check has not ended
 
-	// rollUpMu guards rollUp, the roll-up status that was posted last. It is locked before mu.
+	// rollUpMu guards rollUp, the last posted commit status that summarizes all clusters. It is locked before mu.
 	rollUpMu sync.Mutex
 	rollUp   commitstatus.Status
-	// rollUpStale is set when a reconcile has changed a state that a roll-up summarizes.
+	// rollUpStale is set when a reconcile has changed a state that rollUp summarizes.
 	rollUpStale atomic.Bool
 	digests     digestCache
 }
@@ -122,17 +124,20 @@ type task struct {
 	commit  string
 	// skipErr, if set, is why there are no manifests to plan.
 	skipErr error
-	// accepted is the region and state store with which the cluster was last accepted; zero if it never was.
+	// accepted is the region and state store in the cluster's saved entry, which a commit that is not allowed to be applied does
+	// not change. It is zero for a new cluster.
 	accepted leader.Location
-	// memo and waited are [reconcile.Request.Memo] and [reconcile.Request.IsFollowUp].
+	// memo is what the previous reconcile cached to save AWS requests, or nil. waited is set if this reconcile is a retry, which
+	// may use those cached responses.
 	memo   *reconcile.Memo
 	waited bool
 	// filesHash and generation are copied from the managedCluster when the reconcile begins.
 	filesHash  string
 	generation int
-	// etcdCompacted is [reconcile.Request.EtcdCompacted].
+	// etcdCompacted has the bytes that each etcd database had in use after its last compaction, by etcd cluster.
 	etcdCompacted map[string]int64
-	// fleet is [reconcile.Request.Inventory].
+	// fleet, if set, lists the resources of the cluster's AWS account. A reconcile that finds nothing to do then returns a
+	// snapshot, which later drift checks compare with instead of planning.
 	fleet *inventory.Account
 }
 
@@ -154,13 +159,15 @@ type managedCluster struct {
 	// startedReason and startedPriority describe a reconcile that got a worker immediately, until its goroutine runs.
 	startedReason   schedule.Reason
 	startedPriority queue.Priority
-	// exclusive is a semaphore. It has a value while a reconcile runs or a quick check reports its result.
+	// exclusive is a semaphore. It has a value while a reconcile runs or a quick check, a health probe that replaces a reconcile
+	// while AWS is unchanged, reports its result.
 	exclusive chan struct{}
 	// retryPriority is the priority of the next retry.
 	retryPriority queue.Priority
 	// unreachableCount counts the consecutive reconciles that could not reach the cluster.
 	unreachableCount int
-	// fleet is the inventory of the cluster's account. It is nil unless the cluster is checked as part of a fleet.
+	// fleet lists the resources of the cluster's AWS account. It is nil unless the cluster's drift is checked together with that
+	// of other clusters in the account.
 	fleet  *inventory.Account
 	checks checkState
 
@@ -168,13 +175,13 @@ type managedCluster struct {
 
 	// wait is what the last reconcile waited for.
 	wait waitState
-	// memo comes from the result of the last reconcile.
+	// memo is what the last reconcile cached for the next one, to save AWS requests.
 	memo *reconcile.Memo
 	// supersededBy is the last commit for which the pending statuses of earlier commits were ended.
 	supersededBy string
 	// noDriftCommit is the commit whose last drift status is "no drift".
 	noDriftCommit string
-	// changeSummary caches the result of summarizeChanges for changeSummaryCommit.
+	// changeSummary caches a text such as "applied 3 changes; " for the status of changeSummaryCommit.
 	changeSummaryCommit, changeSummary string
 	// succeededCommit is the commit whose last status is a success.
 	succeededCommit string
@@ -184,7 +191,8 @@ type managedCluster struct {
 	hasReconciled bool
 	// lastStatusFinal is set if the last reconcile ended with a status other than pending.
 	lastStatusFinal bool
-	// forecast, etcdCompacted and postponed track etcd maintenance; see trackMaintenance.
+	// forecast has the growth of each etcd database, and etcdCompacted its size after the last compaction. postponed is why the
+	// last reconcile put off etcd maintenance.
 	forecast      etcdForecast
 	etcdCompacted map[string]int64
 	postponed     condition.Condition
@@ -236,8 +244,8 @@ func (s *controller) Run(ctx context.Context) {
 	s.tasks.Wait()
 }
 
-// pollAndEnqueue polls the repository, and queues a reconcile of each cluster whose manifests have changed. As long as no commit
-// has been accepted, it manages the clusters of the saved inventory instead.
+// pollAndEnqueue polls the repository, and queues a reconcile of each cluster whose manifests have changed. Until it has a commit
+// to apply, it only checks and repairs the clusters of the saved list.
 func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason) {
 	if ctx.Err() != nil || !s.cfg.Leads(ctx) {
 		return
@@ -268,7 +276,8 @@ func (s *controller) pollAndEnqueue(ctx context.Context, reason schedule.Reason)
 var errNoCommit = errors.New("the head of the branch was not accepted; see its commit status")
 
 // pollPriority returns the priority of a reconcile that a poll triggers. That is normally the priority of a push. The first poll
-// after a start reconciles every cluster, so unchanged and unknown clusters only get that of a check. The caller must hold s.mu.
+// after a start reconciles every cluster, so unchanged and unknown clusters only get the lower priority of a drift check. The
+// caller must hold s.mu.
 func (s *controller) pollPriority(name string, m *managedCluster, isFirstPoll bool) queue.Priority {
 	switch entry, known := s.inventory[name]; {
 	case entry.InFlight:
@@ -402,8 +411,8 @@ func (s *controller) reconcileAndReport(ctx context.Context, m *managedCluster, 
 	}
 }
 
-// logResult logs the end of a reconcile. Errors and override hints get lines of their own, because a commit status may be too
-// short for them.
+// logResult logs the end of a reconcile. An error, and the hint on how to override a failed pre-apply check, get lines of their
+// own, because a commit status may be too short for them.
 func (s *controller) logResult(ctx context.Context, cluster, commit string, reason schedule.Reason, result reconcile.Result, state commitstatus.State, text string) {
 	why := result.Status.SyncReason()
 	if result.Status.Sync == status.Failed {
@@ -516,8 +525,8 @@ func (s *controller) runRecovering(ctx context.Context, t task) (result reconcil
 	return s.cfg.Run(ctx, t)
 }
 
-// scheduleNext schedules the cluster's next reconcile according to the result of this one, and saves the baseline for quick
-// checks. A problem that an operator must fix first is not retried before the next commit or drift check.
+// scheduleNext schedules the cluster's next reconcile according to the result of this one, and saves the snapshot that later
+// drift checks compare AWS with. A problem that an operator must fix first is not retried before the next commit or drift check.
 func (s *controller) scheduleNext(m *managedCluster, cluster string, r reconcile.Result, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

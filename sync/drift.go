@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// reportDrift posts the drift status of a cluster whose commit has been applied. "no drift" is posted only once per commit,
-// because repeating it would make the Git notes grow without bound.
+// reportDrift posts the commit status that says whether AWS still matches a cluster's applied manifests. "no drift" is posted
+// only once per commit, because repeating it would make the Git notes grow without bound.
 func (s *controller) reportDrift(ctx context.Context, m *managedCluster, commit string, want desired.Cluster, r reconcile.Result) {
 	if why := r.Planned.KopsDrift; why.Code != "" && r.Err == nil {
 		m.noDriftCommit = ""
@@ -40,7 +40,8 @@ func (s *controller) reportDrift(ctx context.Context, m *managedCluster, commit 
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: reconcile.DriftContext(want.Name), State: state, Description: text})
 }
 
-// recordDrift saves a cluster's drift state for the roll-up, and reports whether the drift status should be posted on the commit.
+// recordDrift saves a cluster's drift state for the commit status that summarizes all clusters, and reports whether the drift
+// status should be posted on the commit.
 func (s *controller) recordDrift(m *managedCluster, name, commit string, state commitstatus.State) bool {
 	s.mu.Lock()
 	noteworthy := worseState(m.status.drift, state) != commitstatus.Success

@@ -110,8 +110,8 @@ func (n leaderNotes) PostAll(ctx context.Context, statuses []commitstatus.Status
 	return n.notes.PostAll(ctx, statuses)
 }
 
-// flushOutputs writes each batch of audit records and statuses when it is due, until ctx ends. Once per poll interval it also
-// retries the statuses that could not be posted.
+// flushOutputs pushes the queued audit records and commit statuses each time that a batch of them is due, until ctx ends. Once
+// per poll interval it also retries the statuses that could not be posted.
 func (r *repository) flushOutputs(ctx context.Context) {
 	tick := time.Tick(cmp.Or(r.service.cfg.Schedule.Poll, 30*time.Second))
 	for ctx.Err() == nil {
@@ -125,7 +125,8 @@ func (r *repository) flushOutputs(ctx context.Context) {
 	}
 }
 
-// flushLastBatch writes the open batch when the service stops. Whatever it cannot write is left to the next leader.
+// flushLastBatch pushes the audit records and commit statuses that are still queued when the service stops. Whatever it cannot
+// write is left to the next leader.
 func (r *repository) flushLastBatch(ctx context.Context) {
 	if !r.batches.IsBusy() {
 		return
@@ -144,8 +145,9 @@ func (r *repository) flushAuditBatch(ctx context.Context) {
 	}
 }
 
-// flushStatuses posts the queued statuses. It warns about a status that was given up. Deferred statuses are logged only at debug
-// level, because the message would repeat on every flush.
+// flushStatuses posts the queued statuses. It warns about a status that the queue has dropped, because the host rejected it or it
+// failed for too long. Statuses that stay queued for a retry are logged only at debug level, because the message would repeat on
+// every flush.
 func (r *repository) flushStatuses(ctx context.Context) {
 	switch err := r.spool.Flush(ctx); {
 	case err == nil:

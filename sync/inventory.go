@@ -21,24 +21,25 @@ type document interface {
 	SaveBatched(lock sync.Locker, get func() any) error
 }
 
-// An inventoryEntry records the region and state store with which a cluster was last accepted. It lets the service check and
-// repair the cluster while Git is down or the cluster's manifests are invalid.
+// An inventoryEntry is one cluster in the inventory, the saved list of managed clusters. It has the region and state store of the
+// cluster's last accepted manifests, meaning the last that the service was allowed to apply. It lets the service check and repair
+// the cluster while Git is down or the cluster's manifests are invalid.
 type inventoryEntry struct {
 	leader.Location
 	// Commit is the last accepted commit, and Unit is the path of the cluster's manifests.
 	Commit        string `json:"commit"`
 	Unit          string `json:"unit"`
 	DriftSchedule string `json:"driftSchedule,omitempty"`
-	// InFlight is set if the last reconcile left an operation unfinished.
+	// InFlight is set if the last reconcile left a change or a repair unfinished.
 	InFlight bool `json:"inFlight,omitempty"`
-	// Files is the hash of the unit at Commit.
+	// Files is the hash of the cluster's manifest files at Commit.
 	Files string `json:"filesHash,omitempty"`
 	// VerifyBackups is false for a cluster that has not opted in to backup verification, which saves reading its settings. If it
 	// is true, the accepted settings decide.
 	VerifyBackups bool `json:"verifyBackups,omitempty"`
 }
 
-// clusterAt returns a cluster with only the fields that are needed to find its lease and its last accepted settings.
+// clusterAt returns a cluster with only the fields that are needed to find its lock and its saved settings in the state store.
 func clusterAt(l leader.Location) desired.Cluster {
 	return desired.Cluster{Name: l.Cluster, Region: l.Region, ConfigBase: l.ConfigBase}
 }
@@ -50,6 +51,7 @@ func (e inventoryEntry) toCluster() desired.Cluster {
 	return c
 }
 
+// loadInventory reads the saved list of managed clusters, and logs a failure.
 func (s *controller) loadInventory() {
 	if err := s.cfg.Inventory.Load(&s.inventory); err != nil {
 		s.cfg.Log.Error("cannot read the list of clusters; none is repaired without valid manifests", "error", err)
@@ -129,9 +131,9 @@ func (s *controller) fallBackToInventory(cause error) (added []string) {
 	return added
 }
 
-// clustersToManage returns the clusters that the units describe, by name. It adds the inventory's clusters that an invalid unit
-// may describe, and removed clusters with unfinished work. The added ones are not planned, and keep their last accepted settings.
-// The caller must hold s.mu.
+// clustersToManage returns the clusters that the units, each a folder or file of manifests, describe, by name. It adds the
+// inventory's clusters that an invalid unit may describe, and removed clusters with unfinished work. The added ones are not
+// planned, and keep their last accepted settings. The caller must hold s.mu.
 func (s *controller) clustersToManage(units map[string]manifests.Unit) map[string]managedCluster {
 	all := map[string]managedCluster{}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
@@ -177,14 +179,14 @@ func (s *controller) addRemoved(all map[string]managedCluster) {
 // ownsCluster reports whether a cluster is managed from this ref, and not from another ref of the same repository.
 func (s *controller) ownsCluster(name string) bool { return s.cfg.Own == nil || s.cfg.Own(name) }
 
-// errManifestGone is the skipErr of a cluster whose manifests were removed. Such a cluster is still reconciled until its work in
-// flight has reached a safe point.
+// errManifestGone is the skipErr of a cluster whose manifests were removed. Such a cluster is still reconciled until the work
+// that has already begun, such as the replacement of a node, has ended.
 var errManifestGone = condition.Fail(condition.Of(condition.ManifestGone))
 
 // maxFailedObservations is how many reconciles may fail to observe a removed cluster before Quorate stops managing it.
 const maxFailedObservations = 5
 
-// releaseRemoved stops managing a cluster whose manifests were removed, once it has no operation in flight.
+// releaseRemoved stops managing a cluster whose manifests were removed, once no change or repair of it is in progress.
 func (s *controller) releaseRemoved(ctx context.Context, m *managedCluster, r reconcile.Result) {
 	if r.Report.Status == nil {
 		m.failedObservations++

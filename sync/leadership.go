@@ -61,8 +61,7 @@ func (s *Service) selfCheck(repos []*repository, poll func(context.Context, *rep
 	}
 }
 
-// pollAsLeader is the poll that the leader uses for [Service.selfCheck]. It contacts the repository, and returns the managed
-// clusters.
+// pollAsLeader tests for the leader's self-check that the Git remote answers, and returns the managed clusters.
 func pollAsLeader(ctx context.Context, r *repository) ([]desired.Cluster, error) {
 	_, err := r.git.Peek(ctx)
 	return slices.Collect(maps.Values(r.managedClusters())), err
@@ -76,8 +75,8 @@ func (s *Service) isActive(ctx context.Context) bool {
 	return s.elector.IsActive(ctx)
 }
 
-// sourceID identifies where the manifests of this ref come from: the URL, the followed ref and the folder. It leaves out the
-// pins, because replicas may pin their clusters differently.
+// sourceID identifies where the manifests of this ref come from: the URL, the followed ref and the folder. It leaves out which
+// clusters are pinned to other refs, because replicas may differ in that.
 func (r *repository) sourceID() string {
 	return r.git.String() + " " + r.Git.DescribeRef() + " " + r.Path
 }
@@ -87,7 +86,7 @@ func locationOf(c desired.Cluster) leader.Location {
 }
 
 // findStateStores returns the state stores of all clusters, by URL. If Git is down or no manifests are valid, it tries in turn
-// the cached inventory, [Config.StateStore] and earlier commits.
+// the locally cached list of clusters, the configured [Config.StateStore] and earlier commits.
 func (s *Service) findStateStores(ctx context.Context, repos []*repository) (map[string]leader.Location, error) {
 	found := map[string]leader.Location{}
 	var failed error
@@ -123,7 +122,8 @@ func (s *Service) findStateStores(ctx context.Context, repos []*repository) (map
 	return found, nil
 }
 
-// trustedClusters returns the clusters of the newest commit or, if commits must be signed, of the last trusted commit.
+// trustedClusters returns the clusters of the newest commit or, if commits must be signed, of the last commit whose signatures
+// were accepted.
 func (r *repository) trustedClusters(ctx context.Context) ([]desired.Cluster, error) {
 	commit, err := r.git.Peek(ctx)
 	if err != nil {

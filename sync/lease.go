@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// acquireLease returns a cluster's lease for a reconcile, and remembers the commit that it was acquired for. commit is empty for
-// a reconcile that only repairs.
+// acquireLease returns a cluster's lease, the lock in its state store that lets only one process change it, and remembers the
+// commit that it was acquired for. commit is empty for a reconcile that only repairs.
 func (r *repository) acquireLease(ctx context.Context, c desired.Cluster, commit string) (*lease.Lease, error) {
 	held, err := r.reuseOrAcquireLease(ctx, c, commit)
 	if err == nil && commit != "" {
@@ -80,8 +80,8 @@ func (r *repository) admitLease(ctx context.Context, c desired.Cluster, commit, 
 }
 
 // checkCommitOrder refuses a commit that could undo the commit of the previous lease holder. If that holder followed another
-// source, its commit must be in this commit's history, because this mirror may not know a newer one. Within one source the commit
-// may move backwards, if the branch was reset.
+// repository, ref or folder, its commit must be in this commit's history, because this mirror may not know a newer one. If it
+// followed the same one, the commit may move backwards, if the branch was reset.
 func (r *repository) checkCommitOrder(ctx context.Context, c desired.Cluster, commit string, before lease.Record) error {
 	newer, err := r.git.IsSupersededBy(ctx, commit, before.Commit)
 	if newer {

@@ -9,12 +9,14 @@ import (
 	"github.com/quorate/quorate/sync/view/audit"
 )
 
-// CheckWindow calls [promotion.Promotion.CheckWindow] for the cluster at the current time.
+// CheckWindow returns why the time windows and change freezes in quorate.yaml forbid maintenance of the cluster now. It returns
+// the zero condition if they allow it.
 func (r *repository) CheckWindow(c desired.Cluster) condition.Condition {
 	return r.promotion.CheckWindow(c.Name, c.File, time.Now())
 }
 
-// forecastHorizon is the longest delay for which a forecast schedules a check. Slower growth is left to the drift checks.
+// forecastHorizon is the longest delay with which a growing etcd database schedules an extra reconcile. Slower growth is left to
+// the drift checks.
 const forecastHorizon = time.Hour
 
 // An etcdForecast estimates when each etcd cluster of one kops cluster reaches its quota. The key is the name of the etcd
@@ -55,8 +57,8 @@ func earlierDeadline(a, b time.Time) time.Time {
 	return a
 }
 
-// trackMaintenance logs the etcd maintenance that a reconcile performed or postponed. It then makes sure that the cluster is
-// reconciled again by the time the next maintenance is due.
+// trackMaintenance logs the etcd maintenance, such as compaction and defragmentation, that a reconcile performed or postponed. It
+// then makes sure that the cluster is reconciled again by the time the next maintenance is due.
 func (s *controller) trackMaintenance(m *managedCluster, c desired.Cluster, r reconcile.Result) {
 	maintenance := r.Report.Maintenance
 	now := time.Now()

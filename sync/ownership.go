@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// A claimRegistry records what each cluster of the service claims ([desired.Claims]). It adds two things to the claims in the
-// state stores: conflicts are found between clusters in different buckets, and only one of two new clusters can get the same
-// claim.
+// A claimRegistry records the claims of each cluster of the service: the S3 folders, names and AWS resources that its manifests
+// use, and that no other cluster may use. It adds two things to the claims in the state stores: conflicts are found between
+// clusters in different buckets, and only one of two new clusters can get the same claim.
 type claimRegistry struct {
 	doc *state.Document
 
@@ -28,7 +28,7 @@ type claimRegistry struct {
 // registeredClaims is one cluster's entry in a claimRegistry.
 type registeredClaims struct {
 	desired.Claims
-	// Ref is the title of the repository or pinned ref that manages the cluster.
+	// Ref names the repository and the Git ref from which the cluster is managed.
 	Ref string `json:"ref"`
 }
 
@@ -63,8 +63,8 @@ func (r *claimRegistry) listUnregistered(c desired.Cluster) []desired.Claim {
 	return c.Claims().Without(r.clusters[c.Name].Items)
 }
 
-// reserve adds the claims in a cluster's manifests to its entry. It fails if another cluster has one of them. The entry's Shares
-// are changed only by recordAccepted.
+// reserve adds the claims in a cluster's manifests to its entry. It fails if another cluster has one of them. It leaves the
+// entry's Shares, the exceptions that the annotation quorate.dev/share allows, to recordAccepted.
 func (r *claimRegistry) reserve(ref string, c desired.Cluster, survey identity.Survey) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,9 +112,9 @@ func (r *claimRegistry) releaseUnmanaged(ref string, managed []string) error {
 	return r.saveLocked()
 }
 
-// reserveClaims reserves the new claims of a cluster, and fails if another cluster has one of them. It must run before the lease
-// is taken, because the lease is written to the state store that the manifests name. It makes no request unless the manifests
-// claim something new.
+// reserveClaims reserves the new claims of a cluster, and fails if another cluster has one of them. It must run before the
+// cluster is locked, because the lock is written to the state store that the manifests name. It makes no request unless the
+// manifests claim something new.
 func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error {
 	unregistered := r.claims.listUnregistered(c)
 	if len(unregistered) == 0 {
@@ -127,7 +127,7 @@ func (r *repository) reserveClaims(ctx context.Context, c desired.Cluster) error
 	return r.claims.reserve(r.refTitle(), c, survey)
 }
 
-// surveyClaims gathers what is needed to check a cluster's claims against those of other clusters.
+// surveyClaims reads the state stores to find which of a cluster's claims are new, and which other clusters already have them.
 func (s *Service) surveyClaims(ctx context.Context, c desired.Cluster) (identity.Survey, error) {
 	planner, err := s.access.Planner(ctx, c)
 	if err != nil {
@@ -144,7 +144,7 @@ func (r *repository) logUnsavedClaims(err error) {
 	}
 }
 
-// ownerUnit returns the path of the manifests from which any ref of the repository last accepted a cluster, or "" if none has.
+// ownerUnit returns the path of the manifests from which any ref of the repository last managed a cluster, or "" if none has.
 func (r *repository) ownerUnit(cluster string) string {
 	for _, ref := range r.allRefs() {
 		if c := ref.controller.Load(); c != nil {
@@ -157,7 +157,7 @@ func (r *repository) ownerUnit(cluster string) string {
 }
 
 // checkManaged returns an error if a pull request names an existing cluster that the repository does not manage. A plan would
-// reveal that cluster's settings. described is true if the base branch has the cluster, or lists it under adopt.
+// reveal that cluster's settings. described is true if the base branch has the cluster, or lists it under adopt in quorate.yaml.
 func (r *repository) checkManaged(ctx context.Context, provider *access.Provider, c desired.Cluster, described bool) error {
 	errNotManaged := condition.Fail(condition.Of(condition.ClusterNotManaged, "cluster", c.Name))
 	if r.claimant.isOwnedElsewhere(c.Name) {
@@ -176,8 +176,8 @@ func (r *repository) checkManaged(ctx context.Context, provider *access.Provider
 	return err
 }
 
-// isAcceptedAt reports whether a ref of the repository has accepted the cluster with the same region and state store. It uses the
-// inventory, so it also works while the merged manifests cannot be read.
+// isAcceptedAt reports whether a ref of the repository already manages the cluster in the same region and state store. It uses
+// the saved list of clusters, so it also works while the merged manifests cannot be read.
 func (r *repository) isAcceptedAt(c desired.Cluster) bool {
 	return slices.ContainsFunc(r.allRefs(), func(ref *repository) bool {
 		s := ref.controller.Load()

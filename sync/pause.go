@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	// Pauses are polled as often as Git, within these bounds. Safety does not depend on this poll, because the pause is read
-	// again before each disruption.
+	// A pause is an operator's request, saved in the state store, to stop new changes to a cluster. Pauses are polled as often as
+	// Git, within these bounds. Safety does not depend on this poll, because the pause is read again before each step that
+	// disrupts the cluster.
 	minPausePoll, maxPausePoll = time.Second, 30 * time.Second
 	// pauseTimeout bounds the requests for one cluster.
 	pauseTimeout = 10 * time.Second
@@ -71,16 +72,17 @@ func (r *repository) watchPauses(ctx context.Context, c *controller) {
 
 // pauseVersion identifies what the last poll found for one cluster.
 type pauseVersion struct {
-	// since is the start of the pause. lastEvent is the ID of the newest unaudited event; it reveals a pause that began and ended
-	// between two polls.
+	// since is the start of the pause. lastEvent is the ID of the newest pause or resume not yet in the audit log; it reveals a
+	// pause that began and ended between two polls.
 	since, lastEvent string
-	// handledETag is the listed ETag of the pause document when it was last read and needed no further action. The document is
-	// not read again while the listing shows this ETag.
+	// handledETag is the S3 ETag of the pause document when it was last read and needed no further action. The document is not
+	// read again while the bucket's object list shows this ETag.
 	handledETag string
 }
 
-// listPauses returns the ETag of each cluster's pause document, or "none" if it has no such document. It lists each state store
-// that at least minFleetSize clusters share. Clusters in smaller stores, or in a store that cannot be listed, are left out.
+// listPauses returns the ETag of each cluster's pause document, or "none" if it has no such document. It lists the objects of
+// each state store that at least minFleetSize clusters share. Clusters in smaller stores, or in a store that cannot be listed,
+// are left out.
 func (r *repository) listPauses(ctx context.Context, clusters map[string]desired.Cluster) map[string]string {
 	type store struct {
 		account access.Account
@@ -171,8 +173,8 @@ func (r *repository) auditPauses(ctx context.Context, store *state.Store, cluste
 	return store.MarkAudited(ctx, events)
 }
 
-// snapshotClusters returns the managed clusters by name, and the hash of the head. The hash is empty before the first commit is
-// accepted.
+// snapshotClusters returns the managed clusters by name, and the hash of the commit being applied. The hash is empty until the
+// controller has read a commit.
 func (s *controller) snapshotClusters() (clusters map[string]desired.Cluster, commit string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,8 +209,8 @@ func (s *Service) findCluster(name string) (*repository, desired.Cluster) {
 	return nil, desired.Cluster{}
 }
 
-// clusterStore opens the state store of a cluster. If the service manages a cluster of that name, it uses the location from the
-// accepted commit rather than that in c.
+// clusterStore opens the state store of a cluster. If the service manages a cluster of that name, it uses the region and bucket
+// from the branch's manifests rather than those in c.
 func (s *Service) clusterStore(ctx context.Context, c desired.Cluster) (*state.Store, error) {
 	if ref, accepted := s.findCluster(c.Name); ref != nil {
 		c = accepted

@@ -32,8 +32,8 @@ func (s *controller) poll(ctx context.Context) ([]string, error) {
 	return s.advanceHead(ctx, commit), nil
 }
 
-// advanceHead makes a commit the controller's head, unless its signatures are refused or it cannot be read. It returns the
-// clusters that need a reconcile.
+// advanceHead makes a commit the controller's head, the commit that it applies, unless its signatures are refused or it cannot be
+// read. It returns the clusters that need a reconcile.
 func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []string {
 	s.mu.Lock()
 	alreadySeen := commit.Hash == s.head.Hash || commit.Hash == s.refusedHead
@@ -59,8 +59,8 @@ func (s *controller) advanceHead(ctx context.Context, commit gitrepo.Commit) []s
 	return changed
 }
 
-// rereadIfNeeded accepts the current head again if another repository has claimed or released one of its clusters, or if kops
-// could not be run on its templates. It returns the clusters that need a reconcile.
+// rereadIfNeeded reads the manifests of the current head again if another repository has begun or ceased to own one of its
+// clusters, or if kops could not be run on its templates. It returns the clusters that need a reconcile.
 func (s *controller) rereadIfNeeded(ctx context.Context) []string {
 	s.mu.Lock()
 	head := s.head
@@ -88,7 +88,7 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	}
 	if err != nil {
 		s.cfg.Log.Error("cannot read the manifests", "commit", commit.Hash, "error", err)
-		if errors.Is(err, gitrepo.ErrPathMissing) { // the roll-up names the shard, and is replaced once --path is corrected
+		if errors.Is(err, gitrepo.ErrPathMissing) { // this summary status is replaced once --path is corrected
 			s.postFailure(ctx, commit.Hash, s.rollUpContext(), commitstatus.Error, condition.Of(condition.FolderMissing, "path", s.cfg.Path))
 		} else {
 			s.postFailure(ctx, commit.Hash, "quorate/manifests", commitstatus.Error, condition.Of(condition.CommitUnreadable, "why", err))
@@ -129,8 +129,8 @@ func (s *controller) acceptCommit(ctx context.Context, commit gitrepo.Commit, bo
 	return slices.Compact(changed)
 }
 
-// dropOtherRefsClusters removes from units the clusters that another ref of the repository manages. It also removes the units
-// that have no cluster left.
+// dropOtherRefsClusters removes from units the clusters that another ref of the repository manages. It also removes each unit, a
+// folder or file of manifests, that has no cluster left.
 func (s *controller) dropOtherRefsClusters(units map[string]manifests.Unit) {
 	if s.cfg.Own == nil {
 		return
@@ -145,8 +145,8 @@ func (s *controller) dropOtherRefsClusters(units map[string]manifests.Unit) {
 	}
 }
 
-// refuseDuplicateClusters claims the clusters of the units for this repository. It adds an error to each unit with a cluster that
-// another repository of this service owns.
+// refuseDuplicateClusters records this repository as the owner of the units' clusters. It adds an error to each unit with a
+// cluster that another repository of this service owns.
 func (s *controller) refuseDuplicateClusters(units map[string]manifests.Unit) error {
 	unreadable := slices.ContainsFunc(slices.Collect(maps.Values(units)), func(u manifests.Unit) bool { return len(u.Errors()) > 0 })
 	owners, err := s.cfg.Claimant.updateClaims(slices.Collect(maps.Keys(manifests.Clusters(units))), unreadable)
@@ -169,7 +169,7 @@ const manifestsPrefix = "quorate/manifests/"
 func manifestsContext(path string) string { return manifestsPrefix + statusContext(path) }
 
 // reportManifests posts a status for each unit that is invalid or has become valid again. It also reports the clusters whose
-// manifests were removed or moved to another shard.
+// manifests were removed or moved to a folder that another service manages.
 func (s *controller) reportManifests(ctx context.Context, commit string, old, units map[string]manifests.Unit, members map[string]managedCluster) {
 	for _, path := range slices.Sorted(maps.Keys(units)) {
 		status := commitstatus.Status{Commit: commit, Context: manifestsContext(path), State: commitstatus.Success, Description: "the manifests are valid"}

@@ -88,8 +88,8 @@ func laterTime(a, b time.Time) time.Time {
 	return b
 }
 
-// probeTargets returns the managed clusters by name, each with the location at which it was last accepted. A cluster that was
-// never accepted is left out, because there is nothing to probe.
+// probeTargets returns the managed clusters by name, each with only the region and state store that the controller has saved for
+// it. A cluster without a saved entry is left out, because there is nothing to probe.
 func (s *controller) probeTargets() map[string]desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +108,7 @@ func (s *controller) isManaged(cluster string) bool {
 	return s.clusters[cluster] != nil
 }
 
-// reconcileNow queues a reconcile ahead of all checks, because a repair may be due.
+// reconcileNow queues a reconcile ahead of new commits and drift checks, because a repair may be due.
 func (s *controller) reconcileNow(ctx context.Context, cluster string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

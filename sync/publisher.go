@@ -34,10 +34,12 @@ type publication struct {
 	mu     sync.Mutex
 	status status.Status
 	commit web.Commit
-	// digest and paused are [status.Stored.Digest] and [status.Stored.Paused].
+	// digest is the hash of the cluster's manifests, or empty if they are not valid. paused is set if the last reconcile found
+	// the cluster paused.
 	digest string
 	paused bool
-	// storeTarget is the cluster to whose state store the status is written. It is zero unless the last reconcile had the lease.
+	// storeTarget is the cluster to whose state store the status is written. It is zero unless the last reconcile had the
+	// cluster's lock.
 	storeTarget desired.Cluster
 	// storedKey identifies the status that was last written to the state store.
 	storedKey string
@@ -107,7 +109,7 @@ func (p *publisher) setReconciled(ctx context.Context, t task, next status.Statu
 	})
 }
 
-// setChecked publishes the result of a quick check that found no change. Only the commit is updated.
+// setChecked updates only the commit in a cluster's status, after a drift check found no change and so ran no reconcile.
 func (p *publisher) setChecked(ctx context.Context, cluster, hash string) {
 	commit := p.repo.describeCommit(hash)
 	p.updateAndPublish(ctx, cluster, func(entry *publication) {
@@ -141,8 +143,8 @@ func (p *publisher) setHealth(ctx context.Context, cluster string, report health
 	return changed
 }
 
-// republish publishes the status of a cluster again, because some events become due only with time. If maxAge is not zero, health
-// older than maxAge becomes Unknown. It returns when the health was last observed.
+// republish publishes the status of a cluster again, because some notifications are sent only once a problem has lasted for a
+// while. If maxAge is not zero, health older than maxAge becomes Unknown. It returns when the health was last observed.
 func (p *publisher) republish(ctx context.Context, cluster string, maxAge time.Duration) (observedAt time.Time) {
 	p.updateAndPublish(ctx, cluster, func(entry *publication) {
 		if observedAt = entry.status.Health.ObservedAt; maxAge > 0 && !observedAt.IsZero() {

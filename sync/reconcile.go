@@ -29,7 +29,8 @@ func (r *repository) planCluster(ctx context.Context, c desired.Cluster) (reconc
 	return planner.Plan(ctx, c)
 }
 
-// reconcileAndPublish runs one reconcile, and publishes its status to the rollout records, the metrics and the publisher.
+// reconcileAndPublish runs one reconcile, and publishes its status to the record of the cluster's current change, the metrics,
+// the UI and the notifications.
 func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.Result {
 	s := r.service
 	c := t.cluster
@@ -38,7 +39,7 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	hadLease := result.Mode != reconcile.PlanOnly || result.Hold.Code == condition.PlanUnconfirmed
 	locationChanged := t.skipErr == nil && t.accepted.ConfigBase != "" && t.accepted != locationOf(c)
 	if locationChanged && !result.Mode.AppliesPlan() && !errors.Is(result.Err, lease.ErrHeld) {
-		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster where it was accepted.
+		// The commit names another region or state store, perhaps by mistake. Check and repair the cluster at its old location.
 		accepted := r.reconcileUnderLease(ctx, reconcile.Request{Cluster: clusterAt(t.accepted), Skip: condition.Fail(result.Hold)})
 		result.Report = accepted.Report
 		result.Status.Health = accepted.Status.Health
@@ -64,20 +65,22 @@ func (r *repository) reconcileAndPublish(ctx context.Context, t task) reconcile.
 	return result
 }
 
-// quickCheck runs [reconcile.Reconciler.QuickCheck] with cached keys, and then closes the connections to the cluster.
+// quickCheck probes the health of a cluster whose AWS resources still match the snapshot b, and then closes the connections to
+// it. It uses cached CA keys, and changes nothing. An error means that the cluster needs a full reconcile.
 func (r *repository) quickCheck(ctx context.Context, c desired.Cluster, b *reconcile.Baseline) (reconcile.Result, error) {
 	defer r.service.access.Disconnect(c.Name)
 	return r.service.reconciler.QuickCheck(access.WithCachedKeys(ctx), reconcile.Request{Cluster: c, Source: rolloutSource{r, c}}, b)
 }
 
-// publishQuickCheck updates the UI and the metrics after a quick check that found no change.
+// publishQuickCheck updates the UI and the metrics after a drift check that found no change, and so ran no reconcile.
 func (r *repository) publishQuickCheck(ctx context.Context, c desired.Cluster, commit string, result reconcile.Result, took time.Duration) {
 	r.service.metrics.Reconciled(result.Status, took, time.Now(), r.schedule.NextDriftCheck(c.Name))
 	r.publisher.setChecked(ctx, c.Name, commit)
 }
 
-// reconcileWithClaims reserves the cluster's claims, and then reconciles it. If the manifests claim something that belongs to
-// another cluster, they are not applied. The cluster is then only checked and repaired where it was last accepted.
+// reconcileWithClaims reserves the S3 folders, names and AWS resources that a cluster's manifests use, and then reconciles it. If
+// one of them belongs to another cluster, the manifests are not applied. The cluster is then only checked and repaired, in the
+// region and state store that it had before.
 func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.Result {
 	req := reconcile.Request{Cluster: r.approvals.WithRollouts(t.cluster), Commit: t.commit, Skip: t.skipErr, Memo: t.memo, IsFollowUp: t.waited, EtcdCompacted: t.etcdCompacted, Inventory: t.fleet}
 	if t.skipErr != nil {
@@ -93,8 +96,8 @@ func (r *repository) reconcileWithClaims(ctx context.Context, t task) reconcile.
 	return result
 }
 
-// reconcileUnderLease acquires the cluster's lease and runs the reconciler. If the lease cannot be acquired, nothing is changed,
-// but the cluster's health is still observed.
+// reconcileUnderLease acquires the cluster's lease, the lock that lets only one process change it, and runs the reconciler. If
+// the lease cannot be acquired, nothing is changed, but the cluster's health is still observed.
 func (r *repository) reconcileUnderLease(ctx context.Context, req reconcile.Request) (result reconcile.Result) {
 	s := r.service
 	req.Source = rolloutSource{r, req.Cluster}
@@ -144,7 +147,8 @@ func (r *repository) HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
 	return r.promotion.HealthChecks(c.Name, c.File)
 }
 
-// RecordStart opens the audit record of a reconcile.
+// RecordStart saves that a reconcile is about to change the cluster, so that the audit log gets a record even if the process is
+// killed.
 func (r *repository) RecordStart(result reconcile.Result, commit string) error {
 	author, _ := r.git.Author(commit) // an unknown author must not block the reconcile
 	return r.newAuditRecorder().Begin(newStartRecord(result, commit, author))
@@ -174,8 +178,8 @@ func (s *Service) onPlan(p reconcile.Planned) {
 	s.cfg.Listeners.OnPlan(p)
 }
 
-// onStep shows a step in the UI and logs it. Only finished steps are logged above debug level, because waits are logged once, at
-// the end of the reconcile.
+// onStep shows the outcome of one step of a plan in the UI and logs it. Only finished steps are logged above debug level, because
+// waits are logged once, at the end of the reconcile.
 func (s *Service) onStep(cluster string, o apply.Outcome) {
 	s.board.UpdateStep(cluster, auditStepOf(o, false))
 	level := slog.LevelDebug

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// startRemovalReport runs [controller.reportRemovedManifest] in the background, because that may call AWS. The roll-up stays
-// pending until it has finished.
+// startRemovalReport posts the commit status of a cluster whose manifests were removed. It does so in the background, because it
+// may have to ask AWS. The status that summarizes all clusters stays pending until then.
 func (s *controller) startRemovalReport(ctx context.Context, commit string, c desired.Cluster) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

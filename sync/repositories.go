@@ -59,8 +59,8 @@ func readRepositoriesFile(file string) ([]repositories.Repository, error) {
 	return found, nil
 }
 
-// openClaims gives all refs one shared claimRegistry. With a repositories file, it also gives each ref a [Claimant], so that no
-// two repositories manage the same cluster.
+// openClaims loads the record, shared by all refs, of which S3 folders, names and AWS resources belong to which cluster. With a
+// repositories file, it also loads which repository owns which cluster name, so that no two manage the same cluster.
 func (s *Service) openClaims(repos []*repository, session *state.Session) error {
 	var refs []*repository
 	var names []string
@@ -82,7 +82,7 @@ func (s *Service) openClaims(repos []*repository, session *state.Session) error 
 		ref.claims = registry
 	}
 	if s.cfg.RepositoriesFile == "" {
-		return nil // the pins of one repository never have the same cluster
+		return nil // the refs of one repository never manage the same cluster
 	}
 	if doc, err = session.Open("claims.json"); err != nil {
 		return err

@@ -44,7 +44,8 @@ type repository struct {
 	dir     string
 	log     *slog.Logger
 	session *state.Session
-	// reconcileQueue runs the reconciles of all repositories, and quickCheckQueue runs their quick checks.
+	// reconcileQueue runs the reconciles of all repositories, and quickCheckQueue runs the health probes that replace a reconcile
+	// while AWS is unchanged.
 	reconcileQueue, quickCheckQueue *queue.Queue
 
 	git        *gitrepo.Repo
@@ -60,22 +61,23 @@ type repository struct {
 	claims     *claimRegistry
 	// owns reports whether a cluster is managed from this ref. It is nil if all clusters are.
 	owns func(cluster string) bool
-	// pinned are the refs that the other clusters are pinned to. Each has its own mirror, signatures, rules and schedule, and
-	// shares everything else with this ref.
+	// pinned are the branches, tags or commits from which the operator has chosen to apply the other clusters instead. Each has
+	// its own mirror, signatures, rules and schedule, and shares everything else with this ref.
 	pinned    []*repository
 	promotion *promotion.Promotion
 	// controller points to nil until the ref runs.
 	controller *atomic.Pointer[controller]
-	// pauseChanged makes watchPauses poll immediately.
+	// pauseChanged makes the service read immediately which clusters are paused.
 	pauseChanged chan struct{}
 	publisher    *publisher
 
 	proposals *gitrepo.Repo // the mirror into which pull requests are fetched
 	reviews   *review.Service
 	approvals *approval.Store
-	// lastLiveFacts maps a cluster name to the reconcile.LiveFacts of its last reconcile, for the plans of pull requests.
+	// lastLiveFacts maps a cluster name to a reconcile.LiveFacts with the control-plane status that its last reconcile observed,
+	// for the plans of pull requests.
 	lastLiveFacts *sync.Map
-	// leasedCommits maps a cluster name to the commit for which its lease was last acquired in this term.
+	// leasedCommits maps a cluster name to the commit for which this service last locked the cluster since it became the leader.
 	leasedCommits *sync.Map
 }
 
@@ -154,7 +156,7 @@ func configureGitAuth(r *repositories.Repository) error {
 	return nil
 }
 
-// openRef opens what each ref has for itself: the mirror, the signature verifier, the inventory and the schedule.
+// openRef opens what each ref has for itself: the mirror, the signature verifier, the saved list of clusters and the schedule.
 func (r *repository) openRef() (err error) {
 	r.controller = &atomic.Pointer[controller]{}
 	r.pauseChanged = make(chan struct{}, 1)
@@ -172,8 +174,8 @@ func (r *repository) openRef() (err error) {
 	return err
 }
 
-// openOutputs opens what all refs of a repository write to: the Git host, the status spool, the audit log, the rollout records
-// and the pull request planner.
+// openOutputs opens what all refs of a repository write to: the Git host, the queue of commit statuses, the audit log, the
+// progress records of changes and the pull request planner.
 func (r *repository) openOutputs() (err error) {
 	if r.host, err = openHost(r.Repository, commitstatus.NewNotes(r.git), r.log); err != nil {
 		return err
@@ -348,6 +350,7 @@ func (r *repository) handleWebhook(e host.WebhookEvent) {
 	}
 }
 
+// listUnits returns the manifest files below the configured folder at a commit, grouped by the folder or file of their cluster.
 func (r *repository) listUnits(commit string) (gitrepo.Listing, error) {
 	return r.git.Units(commit, r.Path)
 }

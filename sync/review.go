@@ -116,7 +116,7 @@ func (r *repository) listUnapplied(c desired.Cluster, base string) ([]review.Com
 }
 
 // pullRequestAccess returns the AWS access for the plans of pull requests. It is read-only and cannot reach Kubernetes, because
-// the manifests name the API address and the store of the CA, and a pull request could name any. See [repository.liveFacts].
+// the manifests name the API address and the store of the CA, and a pull request could name any.
 func (s *Service) pullRequestAccess() *access.Provider {
 	own := s.cfg.Access
 	roles := maps.Collect(maps.All(own.Roles))
@@ -124,8 +124,8 @@ func (s *Service) pullRequestAccess() *access.Provider {
 	return s.access.Derive(access.Config{Role: cmp.Or(s.cfg.PullRequests.Role, own.Role), Roles: roles, Environment: own.Environment, ReadOnly: true})
 }
 
-// liveFacts returns the last observed facts of the merged cluster that has the name and region of a proposed cluster, and a way
-// to reach its API. If there is no such cluster, opening the API fails.
+// liveFacts returns the last observed control-plane status of the merged cluster that has the name and region of a proposed
+// cluster, and a way to reach its API. If there is no such cluster, opening the API fails.
 func (r *repository) liveFacts(proposed desired.Cluster) reconcile.LiveFacts {
 	for _, ref := range r.allRefs() {
 		if merged, found := ref.managedClusters()[proposed.Name]; found && merged.Region == proposed.Region {
@@ -180,8 +180,8 @@ func validateRules(repo *gitrepo.Repo, commit string) []desired.Problem {
 	return append(problems, more...)
 }
 
-// auditCommand writes a comment command to the audit log. The record belongs to the commit of the base branch, because the commit
-// of the pull request may be deleted later.
+// auditCommand writes a /quorate command from a pull request comment to the audit log. The record belongs to the commit of the
+// base branch, because the commit of the pull request may be deleted later.
 func (r *repository) auditCommand(ctx context.Context, command review.Command) error {
 	now := time.Now()
 	record := audit.Record{
@@ -214,8 +214,9 @@ func (r *repository) describeStatus(cluster string) string {
 	return text.String()
 }
 
-// resultHandler returns the controller's OnResult callback. The callback saves the cluster's live facts, has open pull requests
-// planned again if the cluster has changed, and updates the expiry metrics after a drift check.
+// resultHandler returns the controller's OnResult callback. The callback saves the cluster's control-plane status, has open pull
+// requests planned again if the cluster has changed, and updates the metrics of backup age and certificate expiry after a drift
+// check.
 func (r *repository) resultHandler() func(schedule.Reason, desired.Cluster, reconcile.Result) {
 	return func(reason schedule.Reason, c desired.Cluster, result reconcile.Result) {
 		var live reconcile.LiveFacts

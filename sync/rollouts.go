@@ -21,7 +21,8 @@ import (
 // mergeIndexTime is how long a Git host may take to associate a commit with the pull request that merged it.
 const mergeIndexTime = 2 * time.Minute
 
-// openRollouts opens the rollout records. Each change updates the UI, and the comment on the merged pull request.
+// openRollouts opens the records of rollouts. A rollout is the applying of one change to one cluster, over many reconciles. Each
+// change of a record updates the UI, and the comment on the merged pull request.
 func (r *repository) openRollouts() error {
 	doc, err := r.openDocument("rollouts.json")
 	if err != nil {
@@ -58,8 +59,8 @@ func (r *repository) rolloutTarget(c desired.Cluster, head string, valid bool) r
 	return target
 }
 
-// rolloutSource is the [reconcile.Source] of one reconcile. It keeps the cluster as the manifests describe it, because the plan
-// may be for an intermediate upgrade step.
+// rolloutSource gives one reconcile access to the repository's rules, audit log and rollout records. It keeps the cluster as the
+// manifests describe it, because the plan may be for an intermediate Kubernetes version on the way to theirs.
 type rolloutSource struct {
 	*repository
 	cluster desired.Cluster
@@ -124,7 +125,7 @@ func (r *repository) publishRollouts(cluster string) (appended bool) {
 		if record.IsOpen() || record.Published.End {
 			continue
 		}
-		// After a failed upload the record is still in the backlog, and the upload is retried.
+		// After a failed upload the record stays queued in the audit log, and the upload is retried.
 		if err := r.auditLog.Append(rolloutAuditRecord(record)); err != nil {
 			r.log.Warn("the result of a rollout is not in the state store yet", "cluster", cluster, "error", err)
 		}
@@ -163,7 +164,7 @@ func (s *Service) latestRollout(cluster string) rollouts.Record {
 }
 
 // findPullRequest asks the Git host which pull request merged a rollout's commit, and saves the answer in the record. Usually the
-// rules have already asked, but they are not evaluated for a paused cluster or a refused plan.
+// check of the approval rules has already asked, but the rules are not evaluated for a paused cluster or a refused plan.
 func (r *repository) findPullRequest(ctx context.Context, record rollouts.Record) {
 	reviews, hasPullRequests := r.host.(promotion.Reviews)
 	if record.Published.Origin || !hasPullRequests {

@@ -75,8 +75,8 @@ func (s *controller) shouldPostStatus(m *managedCluster, name, commit string, no
 	return true
 }
 
-// reportApply posts the apply status of a reconcile, and saves its state for the roll-up. Nothing is posted if the commit did not
-// affect the cluster and its status is unchanged.
+// reportApply posts the status that says whether a commit was applied to a cluster, and saves its state for the roll-up. Nothing
+// is posted if the commit did not affect the cluster and its status is unchanged.
 func (s *controller) reportApply(ctx context.Context, m *managedCluster, t task, paused bool, state commitstatus.State, prefix, text string) {
 	if s.shouldPostApplyStatus(m, t, paused, state, text) {
 		s.postApplyStatus(ctx, t.commit, t.cluster.Name, state, prefix+text)
@@ -93,8 +93,8 @@ func (s *controller) reportApply(ctx context.Context, m *managedCluster, t task,
 	}
 }
 
-// shouldPostApplyStatus calls [controller.shouldPostStatus] for the result of a reconcile. The result is noteworthy if it is not
-// a success, its text has changed, or the cluster is paused.
+// shouldPostApplyStatus reports whether the result of a reconcile gets a commit status. It does if it is not a success, its text
+// has changed or the cluster is paused, and also if the commit affects the cluster or already has a status of it.
 func (s *controller) shouldPostApplyStatus(m *managedCluster, t task, paused bool, state commitstatus.State, text string) bool {
 	s.mu.Lock()
 	changed := m.status.text != "" && m.status.text != text
@@ -102,8 +102,8 @@ func (s *controller) shouldPostApplyStatus(m *managedCluster, t task, paused boo
 	return s.shouldPostStatus(m, t.cluster.Name, t.commit, state != commitstatus.Success || changed || paused)
 }
 
-// rollUpContext returns the context of the status that summarizes all clusters. Each repository and pinned ref of a service has
-// its own context, because they can be at the same commit.
+// rollUpContext returns the context of the status that summarizes all clusters. Each repository and Git ref that a service
+// watches has its own context, because they can be at the same commit.
 func (s *controller) rollUpContext() string {
 	if s.cfg.Title == "" {
 		return "quorate/apply"
@@ -117,8 +117,8 @@ func worseState(a, b commitstatus.State) commitstatus.State {
 	return order[max(0, slices.Index(order, a), slices.Index(order, b))]
 }
 
-// updateRollUp calls [controller.postRollUp] if a state has changed. This avoids iterating over all clusters after each
-// reconcile.
+// updateRollUp posts the summary of all clusters again, but only if a cluster's state has changed. This avoids iterating over all
+// clusters after each reconcile.
 func (s *controller) updateRollUp(ctx context.Context) {
 	if s.rollUpStale.Swap(false) {
 		s.postRollUp(ctx)

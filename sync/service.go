@@ -46,9 +46,10 @@ type Config struct {
 	StateStore string
 	// Parallel is how many clusters are reconciled at once; zero means 4.
 	Parallel int
-	// RotationInterval is how often a quick check reads what AWS cannot list for a whole account; zero means an hour.
+	// RotationInterval is how often a drift check rereads a cluster's resources that AWS cannot list for a whole account; zero
+	// means an hour. It applies where many clusters share an account, whose resources are then listed once for all of them.
 	RotationInterval time.Duration
-	// FullCheckInterval is how often a cluster of a fleet is fully reconciled even if nothing has changed; zero means a day.
+	// FullCheckInterval is how often such a cluster is fully reconciled even if nothing has changed; zero means a day.
 	FullCheckInterval time.Duration
 	// HealthInterval is the time between two probes of a cluster's health; zero means 30 s.
 	HealthInterval time.Duration
@@ -80,7 +81,7 @@ type Listeners struct {
 	OnStep   func(cluster string, o apply.Outcome)
 	OnResult func(schedule.Reason, desired.Cluster, reconcile.Result)
 	OnStatus func(commitstatus.Status)
-	// OnPoll is called after each poll, with the last accepted commit and the error from Git, if any.
+	// OnPoll is called after each poll, with the commit that the service is applying and the error from Git, if any.
 	OnPoll func(commit string, err error)
 	// OnListen is called with the URL of the web UI, and OnListenWebhooks with the URL for webhooks.
 	OnListen, OnListenWebhooks func(url string)
@@ -127,7 +128,7 @@ type Service struct {
 	plans   *web.Plans
 	metrics *metrics.Metrics
 
-	// notifier and repos belong to the current leadership term.
+	// notifier and repos are replaced each time that this service becomes the leader.
 	notifier *notify.Notifier
 	repos    atomic.Pointer[[]*repository]
 }

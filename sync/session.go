@@ -10,7 +10,7 @@ import (
 )
 
 // A Session lets an operator plan and reconcile one cluster from the command line, as quorate apply does. It keeps the cluster's
-// lease until it is closed.
+// lease, the lock that lets only one process change it, until it is closed.
 type Session struct {
 	service *Service
 	lease   *lease.Lease
@@ -21,8 +21,8 @@ func (s *Service) OpenSession(ctx context.Context, c desired.Cluster) (*Session,
 	if s.cfg.PlanOnly {
 		return &Session{service: s}, nil
 	}
-	// Check the claims first, because the lease is written to the state store that the manifests name.
-	// If the survey fails, the plan reports why.
+	// First check that the manifests use no S3 folder, name or AWS resource of another cluster, because the lease is written to
+	// the state store that they name. If that cannot be checked, the plan reports why.
 	if survey, err := s.surveyClaims(ctx, c); err == nil {
 		if err := survey.Check(c, nil); err != nil {
 			return nil, err
@@ -59,7 +59,7 @@ func (s *Session) Reconcile(ctx context.Context, c desired.Cluster, commit strin
 }
 
 // Continue is like [Session.Reconcile], but follows up on the previous result last, which may be zero. It may use cached
-// responses, so it needs only a few requests while a rollout is waiting.
+// responses, so it needs only a few requests while a change is waiting, such as for a node to boot.
 func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string, source reconcile.Source, last reconcile.Result) reconcile.Result {
 	return s.service.reconciler.Run(ctx, reconcile.Request{Cluster: c, Commit: commit, Source: source, Lease: s.lease, Memo: last.Memo, IsFollowUp: true})
 }
@@ -67,7 +67,7 @@ func (s *Session) Continue(ctx context.Context, c desired.Cluster, commit string
 // AWSRequestCount returns the number of AWS requests that the service has sent.
 func (s *Service) AWSRequestCount() int { return s.access.AWSRequestCount() }
 
-// Planner returns a planner for the cluster. It takes no lease, and is also used to start restores.
+// Planner returns a planner for the cluster. It takes no lease, and is also used to start restores of etcd backups.
 func (s *Service) Planner(ctx context.Context, c desired.Cluster) (reconcile.Planner, error) {
 	return s.access.Planner(ctx, c)
 }

@@ -20,7 +20,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// pollsPerHeartbeat is the number of poll intervals after which a shard renews a report that has not changed.
+// pollsPerHeartbeat is the number of poll intervals after which a shard renews a report that has not changed. A shard is a
+// service that manages one folder of a repository. Its report, a Git note, tells the other shards how far its clusters have got.
 const pollsPerHeartbeat = 10
 
 // shardNamePattern allows only short names, because a shard's name becomes part of the names of its pull request comments.
@@ -38,7 +39,7 @@ func checkShardName(name string) error {
 func normalizePath(folder string) string { return strings.TrimPrefix(path.Clean("/"+folder), "/") }
 
 // shardConfig returns the shard that this ref manages. It returns nil if the service manages the whole repository or is
-// plan-only, and for a pinned ref.
+// plan-only, and for an extra ref that some clusters are pinned to.
 func (r *repository) shardConfig() *promotion.Shard {
 	cfg := r.service.cfg
 	if r.Path == "" || cfg.PlanOnly || r.isPinnedRef() {
@@ -56,7 +57,7 @@ func (r *repository) shardConfig() *promotion.Shard {
 }
 
 // exchangeReports exchanges progress reports with the other shards, and schedules the clusters that were waiting for one of them.
-// It returns an error only if the reports are unread, in which case no commit may be accepted yet.
+// It returns an error only if a new shard has never managed to read the reports, in which case it must not apply a commit yet.
 func (s *controller) exchangeReports(ctx context.Context) error {
 	unblocked, err := s.cfg.Promotion.ExchangeReports(ctx)
 	for _, name := range unblocked {
@@ -74,8 +75,9 @@ func (s *controller) exchangeReports(ctx context.Context) error {
 	return nil
 }
 
-// readForeignClusters returns the clusters outside the shard's folder, which the rules need. own are the units inside the folder.
-// It adds an error to each of them that duplicates a cluster of another folder.
+// readForeignClusters returns the clusters outside the shard's folder, which the rules in quorate.yaml need for their order and
+// limits. own are the units, each a folder or file of manifests, inside the folder. It adds an error to each of them that
+// duplicates a cluster of another folder.
 func (s *controller) readForeignClusters(commit string, book promotion.Rulebook, own map[string]manifests.Unit) (map[string]promotion.Cluster, error) {
 	shard := s.cfg.Shard
 	if shard == nil || !shard.IsNamed() && book.Text == "" {

@@ -17,7 +17,8 @@ import (
 const repositoryAuditKey = "repository"
 
 // verifyCommit checks the signatures of a new head, and returns the commit to apply. That is normally the head. If a service that
-// has just started finds the head refused, it is the last trusted commit. It returns false if there is nothing to apply.
+// has just started finds the head refused, it is the last trusted commit, the newest whose signatures were accepted. It returns
+// false if there is nothing to apply.
 func (s *controller) verifyCommit(ctx context.Context, head gitrepo.Commit) (gitrepo.Commit, bool) {
 	if s.cfg.Signatures == nil {
 		return head, true

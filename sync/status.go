@@ -21,7 +21,7 @@ const postTimeout = 10 * time.Second
 // applyContext returns the context of the commit status that shows whether a commit was applied to a cluster.
 func applyContext(cluster string) string { return "quorate/apply/" + cluster }
 
-// postApplyStatus posts the apply status of a cluster on a commit.
+// postApplyStatus posts the status that shows whether a commit was applied to a cluster.
 func (s *controller) postApplyStatus(ctx context.Context, commit, cluster string, state commitstatus.State, text string) {
 	s.postStatus(ctx, commitstatus.Status{Commit: commit, Context: applyContext(cluster), State: state, Description: text})
 }
@@ -66,7 +66,7 @@ func (s *controller) endPending(ctx context.Context, commit string, want desired
 			commits = append(commits, old.Commit) // its change may have been applied while a later commit was the head
 			s.postApplyStatus(ctx, old.Commit, want.Name, state, s.summarizeChanges(ctx, want, state, commits...)+text)
 		}
-		s.rollUpStale.Store(true) // the roll-up of the earlier commit may be able to end now
+		s.rollUpStale.Store(true) // the earlier commit's summary of all clusters may be able to end now
 	}
 }
 
@@ -89,8 +89,8 @@ func (s *controller) summarizeChanges(ctx context.Context, want desired.Cluster,
 	return "no changes; "
 }
 
-// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for the whole fleet, and
-// the earlier commit should then be parsed only once.
+// digestCache caches the manifest digests of all clusters by commit. One commit can supersede another for all clusters, and the
+// earlier commit should then be parsed only once.
 type digestCache struct {
 	mu       sync.Mutex
 	byCommit map[[2]string]map[string]string // by commit and state store

@@ -10,8 +10,9 @@ import (
 	"github.com/quorate/quorate/sync/upgrade"
 )
 
-// proposeUpgrades opens upgrade pull requests until ctx ends, if quorate.yaml asks for them. It does nothing in a plan-only
-// service. It also does nothing if the service follows a tag or a commit, because a merge would not move those.
+// proposeUpgrades opens pull requests for the Kubernetes versions and images that the kops channel recommends, until ctx ends, if
+// quorate.yaml asks for them. It does nothing in a plan-only service. It also does nothing if the service follows a tag or a
+// commit, because a merge would not move those.
 func (r *repository) proposeUpgrades(ctx context.Context) {
 	s := r.service
 	if s.cfg.PlanOnly || r.Git.Tag != "" || r.Git.Commit != "" {

@@ -70,7 +70,7 @@ func serviceNameSuffixes(address net.Addr) []string {
 	return []string{".svc", ".svc.cluster.local"}
 }
 
-// collectExpiryMetrics records the age of backups and the expiry of certificates, as quorate check finds them.
+// collectExpiryMetrics sets the metrics of when a cluster's etcd was last backed up and when its certificates expire.
 func (s *Service) collectExpiryMetrics(c desired.Cluster, planned reconcile.Planned) {
 	ctx := context.Background() // each request has its own timeout
 	sources, err := s.access.Sources(ctx, c)

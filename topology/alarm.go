@@ -21,7 +21,7 @@ type Alarm struct {
 	Period     int `json:"period"`
 	Periods    int `json:"periods"`
 	Datapoints int `json:"datapoints"`
-	// MissingData is CloudWatch's TreatMissingData setting, such as [Breaching].
+	// MissingData is CloudWatch's TreatMissingData setting, such as "breaching".
 	MissingData string `json:"missingData"`
 	// AlarmActions, OKActions and NoDataActions are the sorted ARNs to notify when the alarm enters each state.
 	AlarmActions  []string `json:"alarmActions"`

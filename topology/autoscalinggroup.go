@@ -5,24 +5,24 @@ package topology
 type AutoScalingGroup struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
-	// LaunchTemplate is the template for new instances. Template is the [LaunchTemplate.Digest] of the version that the group
-	// is pinned to.
+	// LaunchTemplate is the template for new instances. Template is the content hash ([LaunchTemplate.Digest]) of the version
+	// that the group is pinned to.
 	LaunchTemplate Ref    `json:"launchTemplate"`
 	Template       string `json:"template"`
-	// Follows is "$Latest" or "$Default" if the group uses that version alias, as groups created by kops do. Template is then
-	// the digest of the version that the alias currently resolves to. Follows is empty if the group is pinned to a version
-	// number, and is only set in an observed topology.
+	// Follows is "$Latest" or "$Default" if the group uses that version alias, as groups created by kops do. Template is then the
+	// digest of the version that the alias currently resolves to. Follows is empty if the group is pinned to a version number,
+	// and is only set on a group that was read from AWS.
 	Follows string `json:"follows,omitempty"`
-	// KubernetesVersion is the version that new instances run, without the "v" prefix. It comes from the boot files
-	// ([BootVersion]).
+	// KubernetesVersion is the version that new instances run, without the "v" prefix. It is read from the nodeup configuration
+	// in BootFiles.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// BootFiles are the state store files that instances need at boot, sorted by path. Bastions have none. The files are
-	// written when the rollout reaches the group, together with its launch template version.
+	// BootFiles are the state store files that instances need at boot, sorted by path. Bastions have none. Quorate writes them
+	// when it starts to replace the group's instances, together with the group's launch template version.
 	BootFiles []BootFile `json:"bootFiles,omitempty"`
 	// BootFilesPending is the reason why the boot files cannot be computed yet, or empty.
 	BootFilesPending string `json:"bootFilesPending,omitempty"`
-	// BootHash is the hash of the nodeup configuration that the user data of the pinned template version expects. It is empty
-	// if the user data has no hash, and is only set in an observed topology.
+	// BootHash is the hash of the nodeup configuration that the user data of the pinned template version expects. It is empty if
+	// the user data has no hash, and is only set on a group that was read from AWS.
 	BootHash string `json:"bootHash,omitempty"`
 	// Mixed is the mixed instances policy, or zero if the group has none.
 	Mixed   MixedInstances `json:"mixed,omitzero"`
@@ -33,7 +33,7 @@ type AutoScalingGroup struct {
 	Zones        []string `json:"zones"`
 	TargetGroups []Ref    `json:"targetGroups"` // sorted
 	// ClassicLoadBalancers are the Classic load balancers that instances register with, sorted. Those that the cluster does not
-	// own are [Given] references by name.
+	// own are referred to by their AWS name ([Given]).
 	ClassicLoadBalancers []Ref `json:"classicLoadBalancers,omitempty"`
 	// Metrics are the CloudWatch group metrics collected each minute, sorted.
 	Metrics            []string `json:"metrics"`
@@ -43,7 +43,7 @@ type AutoScalingGroup struct {
 	MaxInstanceLifetime int  `json:"maxInstanceLifetime"`
 	CapacityRebalance   bool `json:"capacityRebalance"`
 	// BalancerHealth is true if a control-plane group uses ELB health checks. AWS would then terminate all control-plane
-	// instances at once when the API is down. It is only set in an observed topology.
+	// instances at once when the API is down. It is only set on a group that was read from AWS.
 	BalancerHealth bool `json:"balancerHealth,omitempty"`
 	// WarmPool is zero for a group without one.
 	WarmPool WarmPool `json:"warmPool,omitzero"`

@@ -24,8 +24,8 @@ func (f BootFile) Hash() string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// HasMatchingBootConfig reports whether the group's nodeup configuration has the hash that its user data expects. If it does not, new instances
-// wait indefinitely for a matching configuration.
+// HasMatchingBootConfig reports whether the group's nodeup configuration has the hash that its user data expects. If it does not,
+// new instances wait indefinitely for a matching configuration.
 func (g AutoScalingGroup) HasMatchingBootConfig() bool {
 	for _, f := range g.BootFiles {
 		if f.IsNodeupConfig() && g.BootHash != "" && g.BootHash != f.Hash() {

@@ -10,7 +10,7 @@ import (
 type ClassicELB struct {
 	// Name is the Name tag, "api.CLUSTER", which identifies the load balancer.
 	Name string `json:"name"`
-	// AWSName is the load balancer's name in AWS; see [LoadBalancerName].
+	// AWSName is the load balancer's name in AWS, which kops derives from the cluster name ([LoadBalancerName]).
 	AWSName        string            `json:"awsName"`
 	Internal       bool              `json:"internal"`
 	Subnets        []Ref             `json:"subnets"`        // sorted
@@ -69,7 +69,8 @@ type Replaces struct {
 	Since time.Time
 }
 
-// Tag returns the value for [TagReplaces]: NAME@TIME, using only characters that AWS allows in tags.
+// Tag returns the value for the network load balancer's tag [TagReplaces]: NAME@TIME, using only characters that AWS allows in
+// tags.
 func (r Replaces) Tag() string { return r.AWSName + "@" + r.Since.UTC().Format(time.RFC3339) }
 
 // ParseReplacesTag parses the value of [TagReplaces]. ok is false if the value does not have the format of [Replaces.Tag].

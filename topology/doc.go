@@ -4,6 +4,6 @@
 // differences into API calls. Start with [Resource] and [Topology], then read the file of one resource kind, such as subnet.go.
 //
 // Values are plain and canonical, so they can be compared for equality: slices are sorted, prefixes are masked and defaults are
-// filled in. There are no pointers or SDK types, and the AWS IDs of the cluster's own resources are only in [Bindings]. The
-// package imports only the standard library.
+// filled in. There are no pointers or SDK types, and the AWS IDs of the cluster's own resources are kept in a separate map,
+// [Bindings]. The package imports only the standard library.
 package topology

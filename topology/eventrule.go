@@ -10,8 +10,8 @@ type EventRule struct {
 	// Name is both the AWS name (its cluster part shortened by kops's rule) and the
 	// Name tag.
 	Name string `json:"name"`
-	// Pattern is the event pattern. An observed pattern is in the form of [CanonicalPattern]. A desired pattern may be
-	// formatted differently, and is written to AWS verbatim so that kops sees no difference either.
+	// Pattern is the event pattern. A pattern that was read from AWS is in the form of [CanonicalPattern]. One that kops
+	// generated may be formatted differently, and is written to AWS verbatim so that kops sees no difference either.
 	Pattern string `json:"pattern"`
 	Enabled bool   `json:"enabled"`
 	// Target is the queue that receives the events, or zero if the rule does not target the cluster's queue.

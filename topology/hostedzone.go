@@ -2,8 +2,8 @@ package topology
 
 import "strings"
 
-// HostedZone selects the Route 53 zone that has the cluster's records. Quorate never creates zones. Package actual resolves the
-// selection and binds the zone ID to [HostedZoneRef].
+// HostedZone selects the Route 53 zone that has the cluster's records. Quorate never creates zones. Package actual finds the zone
+// in AWS, and stores its ID under the key [HostedZoneRef].
 type HostedZone struct {
 	// Name is the zone's DNS name without the trailing dot, or its ID. An ID contains no dots.
 	Name string `json:"name"`
@@ -13,7 +13,7 @@ type HostedZone struct {
 	Private bool `json:"private,omitempty"`
 }
 
-// HostedZoneRef returns the key of the cluster's hosted zone ID in [Bindings].
+// HostedZoneRef returns the key of the cluster's hosted zone ID in [Bindings], the map of AWS IDs.
 func HostedZoneRef(cluster string) Ref { return Ref{KindHostedZone, cluster} }
 
 // IsZero reports whether no zone is selected, which means that the cluster has no DNS records.
@@ -27,22 +27,22 @@ func (z HostedZone) Encloses(record string) bool {
 	return record == z.Name || strings.HasSuffix(record, "."+z.Name)
 }
 
-// ZoneIDPlaceholder is the placeholder for the cluster's hosted zone ID in IAM policies. It is not a valid zone ID, so a policy that
-// still contains it grants access to no zone.
+// ZoneIDPlaceholder is the placeholder for the cluster's hosted zone ID in IAM policies. It is not a valid zone ID, so a policy
+// that still contains it grants access to no zone.
 const ZoneIDPlaceholder = "{hosted-zone}"
 
-// ZoneARN is the suffix of the hosted zone's ARN in a desired policy; see [WithZone].
+// ZoneARN is the suffix of the hosted zone's ARN in an IAM policy that still has the placeholder; see [WithZone].
 const ZoneARN = "route53:::hostedzone/" + ZoneIDPlaceholder
 
 // NeedsZone reports whether a policy document contains the hosted zone placeholder.
 func NeedsZone(document string) bool { return strings.Contains(document, ZoneARN) }
 
-// WithZone replaces the hosted zone placeholder in a desired policy with the zone ID.
+// WithZone replaces the hosted zone placeholder in an IAM policy with the zone ID.
 func WithZone(document, id string) string {
 	return strings.ReplaceAll(document, ZoneARN, strings.ReplaceAll(ZoneARN, ZoneIDPlaceholder, id))
 }
 
-// WithoutZone replaces the zone ID in an observed policy with the placeholder. It is the inverse of [WithZone].
+// WithoutZone replaces the zone ID in a policy that was read from AWS with the placeholder. It is the inverse of [WithZone].
 func WithoutZone(document, id string) string {
 	return strings.ReplaceAll(document, WithZone(ZoneARN, id)+`"`, ZoneARN+`"`)
 }

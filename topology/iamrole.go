@@ -3,14 +3,14 @@ package topology
 // IAMRole is an IAM role with its inline and attached policies.
 type IAMRole struct {
 	Name string `json:"name"`
-	// TrustPolicy defines who may assume the role, in the form of [CanonicalPolicy]. The ARN of Provider is replaced by its
-	// printed reference, because the ARN contains the account ID.
+	// TrustPolicy defines who may assume the role, as normalized JSON ([CanonicalPolicy]). The ARN of Provider is replaced by
+	// oidc-provider/ISSUER, because the ARN contains the account ID.
 	TrustPolicy string `json:"trustPolicy"`
 	// Provider is the OIDC provider that a service account's role trusts. It is zero for instance roles.
 	Provider Ref `json:"provider,omitzero"`
 	// InlinePolicies is sorted by name.
 	InlinePolicies []InlinePolicy `json:"inlinePolicies"`
-	// ManagedPolicies are ARNs, sorted; any other attached policy is a difference.
+	// ManagedPolicies are ARNs, sorted; a role in AWS with any other policy attached counts as different.
 	ManagedPolicies []string `json:"managedPolicies"`
 	// PermissionsBoundary is an ARN, or empty.
 	PermissionsBoundary string    `json:"permissionsBoundary,omitempty"`
@@ -21,8 +21,8 @@ type IAMRole struct {
 // InlinePolicy is a policy that is embedded in a role.
 type InlinePolicy struct {
 	Name string `json:"name"`
-	// Document is the policy as JSON. A desired document need not be canonical. It is written to AWS verbatim so that kops sees
-	// no difference either.
+	// Document is the policy as JSON. One that kops generated need not be normalized. It is written to AWS verbatim so that kops
+	// sees no difference either.
 	Document string `json:"document"`
 }
 

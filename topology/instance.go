@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// An Instance is an observed EC2 instance of a cluster. It is not a [Resource]: Auto Scaling groups launch instances, so a plan
-// inspects them but never asks for a particular one.
+// An Instance is an EC2 instance of a cluster, as read from AWS. It is not a [Resource]: Auto Scaling groups launch instances, so
+// manifests never specify a particular one.
 type Instance struct {
 	// ID is the EC2 instance ID.
 	ID string `json:"id"`
@@ -23,8 +23,8 @@ type Instance struct {
 	Subnet   Ref    `json:"-"`
 	// InstanceType is the actual type, which may differ from the type that the group launches now.
 	InstanceType string `json:"instanceType,omitempty"`
-	// Template is the [LaunchTemplate.Digest] of the version that the instance was launched from. It is empty if that version
-	// has been deleted.
+	// Template is the content hash ([LaunchTemplate.Digest]) of the launch template version that the instance was launched from.
+	// It is empty if that version has been deleted.
 	Template string `json:"template"`
 	// KubernetesVersion is the version that the instance's launch template version installs. It is empty if unknown, for
 	// example because the template version was deleted or another tool wrote its user data.
@@ -40,7 +40,8 @@ type Instance struct {
 	// ReadyAfter is the time from launch until the instance was first seen ready ([TagReadyAfter]), or zero if it has not been
 	// seen ready.
 	ReadyAfter time.Duration `json:"readyAfter,omitzero"`
-	// MountedGiB has the values of [TagMountedSize] by ETCD/MEMBER; nil unless Quorate grew a volume of the instance.
+	// MountedGiB has the file system size of each etcd volume that Quorate grew while this instance had it mounted, by
+	// ETCD/MEMBER. It comes from [TagMountedSize], and is nil if there is no such volume.
 	MountedGiB map[string]int `json:"mountedGiB,omitempty"`
 }
 
@@ -50,8 +51,8 @@ func (m Instance) InService() bool {
 	return m.State == "running" && m.Lifecycle == "InService" && m.Healthy
 }
 
-// IsInWarmPool reports whether the instance is in, or is entering, its group's warm pool. Such an instance is not a node and does not
-// count towards the group's capacity.
+// IsInWarmPool reports whether the instance is in, or is entering, its group's warm pool. Such an instance is not a node and does
+// not count towards the group's capacity.
 func (m Instance) IsInWarmPool() bool { return strings.HasPrefix(m.Lifecycle, "Warmed:") }
 
 // IsGone reports whether the instance is terminating, stopping or detaching, or has terminated or stopped.
@@ -70,8 +71,8 @@ func (m Instance) IsGone() bool {
 // (RFC 3339). The tag is removed if the instance is returned to service.
 const TagLeaving = "quorate.dev/leaving"
 
-// TagLeadershipTransfer is set on a control-plane instance to count the attempts to move etcd leadership off it. Package
-// apply/controlplane defines its value.
+// TagLeadershipTransfer is set on a control-plane instance to count the attempts to move etcd leadership off it. Its value has
+// the count, and the time and error of the last attempt.
 const TagLeadershipTransfer = "quorate.dev/leadership-transfer"
 
 // TagEtcdVersions is set on a control-plane instance that was running when the etcd version changed in the state store. Its

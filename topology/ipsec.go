@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// If the [CiliumPassword] secret exists, kops copies it into the Cilium addon and writes the addon's hash to the [BootstrapChannel]. A
-// topology never contains these IPsec keys. The desired and observed topologies both have a placeholder, and the step that
-// writes either file substitutes the real keys.
+// If the [CiliumPassword] secret exists, kops copies it into the Cilium addon and writes the addon's hash to the bootstrap
+// channel. Quorate keeps these IPsec keys out of the files that it compares: both the wanted and the stored version have a
+// placeholder instead. It substitutes the real keys when it writes either file to the state store.
 const (
 	// CiliumPassword is the path of the secret. Operators create or replace it with "quorate secret ciliumpassword".
 	CiliumPassword = "secrets/ciliumpassword"
 	// CiliumFolder is the state store folder of the Cilium addon.
 	CiliumFolder = "addons/networking.cilium.io/"
-	// IPsecPlaceholder is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the placeholder
-	// in the addon.
+	// IPsecPlaceholder is the placeholder that kops receives instead of the secret. NoIPsecKeys is how kops renders the
+	// placeholder in the addon.
 	IPsecPlaceholder = "keys: not-shown"
 	NoIPsecKeys      = "stringData:\n  " + IPsecPlaceholder + "\n"
 )

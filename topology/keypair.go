@@ -3,7 +3,8 @@ package topology
 // KeyPair is an EC2 key pair for SSH. Its name ends in the key's fingerprint, so changing the key creates a new key pair.
 type KeyPair struct {
 	Name string `json:"name"`
-	// PublicKey is "TYPE BASE64" without the comment. It is empty for a shared key pair, or if AWS does not return it.
+	// PublicKey is "TYPE BASE64" without the comment. It is empty for a key pair that the cluster does not own, or if AWS does
+	// not return it.
 	PublicKey string    `json:"publicKey,omitempty"`
 	Tags      Tags      `json:"tags"`
 	Ownership Ownership `json:"ownership"`

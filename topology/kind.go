@@ -46,10 +46,10 @@ const (
 	KindAlarm             Kind = "alarm"
 )
 
-// Kinds of references that have no [Resource], such as the extra entries of [Bindings]. Quorate never creates or deletes
-// anything of these kinds.
+// Kinds of references that have no [Resource], such as keys in [Bindings], which maps (binds) references to AWS IDs. Quorate
+// never creates or deletes anything of these kinds.
 const (
-	// KindGiven is an AWS ID that comes from the manifest, or that identifies an observed resource outside the topology.
+	// KindGiven is an AWS ID that comes from the manifest, or that identifies a resource in AWS that is not one of the cluster's.
 	KindGiven Kind = "given"
 	// KindImage binds an image name of the manifest to its AMI id.
 	KindImage Kind = "image"

@@ -9,8 +9,8 @@ import (
 // LaunchTemplate is the content of one version of an instance group's EC2 launch template.
 type LaunchTemplate struct {
 	Name string `json:"name"`
-	// Image is the image name or AMI ID from the manifest. Package actual translates an observed AMI back to the manifest's
-	// name for it.
+	// Image is the image name or AMI ID from the manifest. For a template that was read from AWS, the AMI is translated back to
+	// the manifest's name for it.
 	Image        string `json:"image"`
 	InstanceType string `json:"instanceType"`
 	// KeyPair and InstanceProfile are zero when there is none.
@@ -31,7 +31,7 @@ type LaunchTemplate struct {
 	Tenancy      string `json:"tenancy,omitempty"`
 	// Spot is zero for on-demand instances.
 	Spot SpotOptions `json:"spot,omitzero"`
-	// UserData is the decoded user data. It is empty if there is none, or if kops has not rendered it yet.
+	// UserData is the decoded user data. It is empty if there is none, or if kops has not generated it yet.
 	UserData string `json:"userData,omitempty"`
 	// UserDataPending is the reason why UserData cannot be computed yet, such as an address that AWS has not assigned or keys
 	// that do not exist. No template version is created while it is set.
@@ -47,8 +47,8 @@ type LaunchTemplate struct {
 	Ownership          Ownership `json:"ownership"`
 }
 
-// Aliases that a group can use instead of a template version number. New instances of such a group pick up template changes
-// without going through the quorum gate.
+// Aliases that a group can use instead of a template version number. New instances of such a group pick up template changes at
+// once, before Quorate has checked that etcd's quorum is safe.
 const (
 	LatestVersion  = "$Latest"
 	DefaultVersion = "$Default"
@@ -57,7 +57,7 @@ const (
 // EtcdSetupPrefix precedes [LaunchTemplate.EtcdSetup] in the description of a template version.
 const EtcdSetupPrefix = "quorate.dev/etcd-setup="
 
-// SpotOptions request Spot Instances. For a group with a [MixedInstances] policy, the price is in the policy instead.
+// SpotOptions request Spot Instances. For a group with a mixed instances policy, the price is in the policy instead.
 type SpotOptions struct {
 	// MaxPrice is in US dollars an hour.
 	MaxPrice string `json:"maxPrice"`

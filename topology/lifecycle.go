@@ -17,7 +17,8 @@ const (
 	Sync Lifecycle = "Sync"
 	// WarnIfInsufficientAccess is Sync, unless AWS denies reading the resource: then it is assumed to be correct.
 	WarnIfInsufficientAccess Lifecycle = "WarnIfInsufficientAccess"
-	// ExistsAndValidates changes nothing, and refuses the plan if the resource is missing or differs.
+	// ExistsAndValidates changes nothing, and makes Quorate refuse all changes to the cluster if the resource is missing or
+	// differs.
 	ExistsAndValidates Lifecycle = "ExistsAndValidates"
 	// ExistsAndWarnIfChanges changes nothing, and warns if the resource is missing or differs.
 	ExistsAndWarnIfChanges Lifecycle = "ExistsAndWarnIfChanges"

@@ -4,7 +4,7 @@ package topology
 type LoadBalancer struct {
 	// Name is the Name tag, "api.CLUSTER", which identifies the load balancer.
 	Name string `json:"name"`
-	// AWSName is the load balancer's name in AWS; see [LoadBalancerName].
+	// AWSName is the load balancer's name in AWS, which kops derives from the cluster name ([LoadBalancerName]).
 	AWSName  string `json:"awsName"`
 	Internal bool   `json:"internal"`
 	// Subnets is sorted by subnet.

@@ -2,13 +2,13 @@ package topology
 
 import "slices"
 
-// Marks are tags in which Quorate records its own progress. They are not part of a topology, so they never show up as a
-// difference in a plan. The first four are set on Auto Scaling groups during a rollout or repair, and are not propagated to
-// instances. Package apply/controlplane/repair defines their values.
+// Marks are tags in which Quorate records its own progress. They are ignored when AWS is compared with the manifests. The first
+// four are set on Auto Scaling groups while Quorate replaces outdated instances (a rollout) or broken ones (a repair), and are
+// not propagated to instances. Their values are key=value pairs, starting with a time.
 const (
-	// TagHalted is set on the group whose rolling update halted the cluster's rollout.
+	// TagHalted is set on the group whose rolling update failed, which stops the rollout for the whole cluster.
 	TagHalted = "quorate.dev/halted"
-	// TagRolledFrom is set on a group that is rolling, until the new launch template is proven to work for it.
+	// TagRolledFrom records a group's previous launch template version during a rollout, until the new one is proven to work.
 	TagRolledFrom = "quorate.dev/rolled-from"
 	// TagTerminated is set on a group after Quorate has terminated one of its instances for failing to recover.
 	TagTerminated = "quorate.dev/ended"
@@ -16,8 +16,9 @@ const (
 	TagUnhealthy = "quorate.dev/unhealthy"
 	// TagSuspended is set by apply/node on a group whose Launch process Quorate has suspended for a scale-down.
 	TagSuspended = "quorate.dev/suspended"
-	// TagApplied is set on the cluster's security groups once Quorate has fully applied the cluster, so that this fact survives
-	// the loss of the state store. kops ignores unknown tags on security groups, but not on Auto Scaling groups.
+	// TagApplied is set on the cluster's security groups once Quorate has first made AWS match the manifests in full, so that
+	// this fact survives the loss of the state store. kops ignores unknown tags on security groups, but not on Auto Scaling
+	// groups.
 	TagApplied = "quorate.dev/applied"
 )
 

@@ -35,7 +35,8 @@ func HashedName(text string, limit int) string {
 	return text[:keep] + "-" + nameHash(text)
 }
 
-// MinorVersion returns the minor number of a Kubernetes version, such as 34 for v1.34.2. ok is false if the version cannot be parsed.
+// MinorVersion returns the minor number of a Kubernetes version, such as 34 for v1.34.2. ok is false if the version cannot be
+// parsed.
 func MinorVersion(version string) (minor int, ok bool) {
 	text, ok := strings.CutPrefix(strings.TrimPrefix(version, "v"), "1.")
 	if !ok {

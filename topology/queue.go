@@ -8,7 +8,7 @@ type Queue struct {
 	Name string `json:"name"`
 	// Retention is the message retention period in seconds.
 	Retention int `json:"retention"`
-	// Policy is the queue's access policy as canonical JSON. The queue's ARN in it has no account ID, because manifests do not
+	// Policy is the queue's access policy as normalized JSON. The queue's ARN in it has no account ID, because manifests do not
 	// know the account; see [Queue.PolicyForAccount].
 	Policy    string    `json:"policy"`
 	Tags      Tags      `json:"tags"`

@@ -26,8 +26,8 @@ func TagsOf(r Resource) Tags {
 	return nil
 }
 
-// Dependencies returns all references in a resource, sorted. These must exist before the resource can be created. Each one is either
-// in the same topology or of [KindGiven].
+// Dependencies returns all references in a resource, sorted. These must exist before the resource can be created. Each one names
+// either another resource in the same topology, or a literal AWS ID ([KindGiven]).
 func Dependencies(r Resource) []Ref { return SortRefs(collectRefs(reflect.ValueOf(r))) }
 
 // collectRefs returns the non-zero references in v, searching slices and exported struct fields recursively.
@@ -82,8 +82,8 @@ func (t Tags) Has(wanted Tags) bool {
 	return true
 }
 
-// TagReplaces is set on a network load balancer that is replacing a Classic load balancer, until the Classic one is deleted.
-// Its value comes from [Replaces.Tag].
+// TagReplaces is set on a network load balancer that is replacing a Classic load balancer, until the Classic one is deleted. Its
+// value is NAME@TIME: the Classic one's name, and when DNS was first seen to point to the new one.
 const TagReplaces = "quorate.dev/replaces"
 
 // IsSystemTag reports whether a tag key is meaningful to kops, Kubernetes or Quorate. Tags with other keys are left alone.
@@ -118,8 +118,8 @@ const (
 // TagNodePool is set by Karpenter on the instances that it launches, in addition to the cluster's tags.
 const TagNodePool = "karpenter.sh/nodepool"
 
-// TagReadyAfter is set on an instance to record the time from its launch until it was first seen ready, as a [time.Duration]
-// such as 4m12s. Plans use it to estimate how long a replacement takes.
+// TagReadyAfter is set on an instance to record the time from its launch until it was first seen ready, as a [time.Duration] such
+// as 4m12s. Quorate uses it to estimate how long a replacement takes.
 const TagReadyAfter = "quorate.dev/ready-after"
 
 // TagRetired is set on an etcd volume of a cluster that is being deleted, and on the volume's final snapshot. Both have the

@@ -27,8 +27,8 @@ type RollingUpdate struct {
 	RollAt []time.Time `json:"rollAt,omitzero"`
 	// MaxAge is the age at which an instance is replaced. Zero means no limit.
 	MaxAge time.Duration `json:"maxAge,omitzero"`
-	// ReadyWithin is how long a new instance may take to become ready before the rollout halts. Zero means
-	// [DefaultReadyWithin].
+	// ReadyWithin is how long a new instance may take to become ready before Quorate stops replacing instances (a halt). Zero
+	// means [DefaultReadyWithin].
 	ReadyWithin time.Duration `json:"readyWithin,omitzero"`
 	// AllowDowntime allows replacing the only control-plane node, although the API and etcd are down in the meantime.
 	AllowDowntime bool `json:"allowDowntime,omitzero"`
@@ -47,7 +47,8 @@ const DefaultReadyWithin = 15 * time.Minute
 // DefaultSnapshotMaxAge is roughly the time it takes to roll one zone, so that each zone gets a fresh snapshot.
 const DefaultSnapshotMaxAge = 30 * time.Minute
 
-// Relaxes reports whether u allows a rollout or repair of a group of the given size to do anything that earlier did not.
+// Relaxes reports whether u is more permissive than earlier in any respect, for replacing the instances of a group of the given
+// size. Examples are more unavailable instances, a shorter drain timeout, or a new time in RollAt.
 func (u RollingUpdate) Relaxes(earlier RollingUpdate, size int) bool {
 	_, unavailable := u.SurgeAndUnavailable(size)
 	_, earlierUnavailable := earlier.SurgeAndUnavailable(size)
@@ -76,8 +77,8 @@ func isShorterLimit(limit, earlier time.Duration) bool {
 	return limit > 0 && (earlier == 0 || limit < earlier)
 }
 
-// RecoveryLimit returns ReadyWithin, or [DefaultReadyWithin] if it is not set. Package apply/controlplane/repair decides what
-// happens to an instance that exceeds it.
+// RecoveryLimit returns how long an instance may take to become ready before Quorate treats it as failed: ReadyWithin, or
+// [DefaultReadyWithin] if that is not set.
 func (u RollingUpdate) RecoveryLimit() time.Duration {
 	return cmp.Or(u.ReadyWithin, DefaultReadyWithin)
 }
@@ -105,8 +106,8 @@ func (c Count) RoundDown(size int) int {
 	return c.N * size / 100
 }
 
-// SurgeAndUnavailable returns MaxSurge and MaxUnavailable as numbers of instances for a group of the given size. If both are zero, unavailable
-// is 1 so that the update can make progress.
+// SurgeAndUnavailable returns MaxSurge and MaxUnavailable as numbers of instances for a group of the given size. If both are
+// zero, unavailable is 1 so that the update can make progress.
 func (u RollingUpdate) SurgeAndUnavailable(size int) (surge, unavailable int) {
 	surge = u.MaxSurge.RoundUp(size)
 	unavailable = u.MaxUnavailable.RoundDown(size)

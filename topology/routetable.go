@@ -19,8 +19,8 @@ type RouteTable struct {
 // Route sends a destination to a gateway.
 type Route struct {
 	Destination netip.Prefix `json:"destination"`
-	// Target is a gateway in this topology, or a [Given] reference to any other AWS ID. A blackhole route has a Given reference
-	// to the ID of its deleted target.
+	// Target is one of the cluster's gateways, or else a literal AWS ID ([Given]). A blackhole route has the ID of its deleted
+	// target.
 	Target Ref `json:"target"`
 }
 

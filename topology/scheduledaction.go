@@ -2,8 +2,8 @@ package topology
 
 import "strings"
 
-// ScheduledAction changes the size of a group on a recurring schedule. It belongs to the cluster by the same rule as a
-// [ScalingPolicy].
+// ScheduledAction changes the size of a group on a recurring schedule. Actions have no tags, so one belongs to the cluster if its
+// group does and its name starts with "quorate-".
 type ScheduledAction struct {
 	// Name is derived from the schedule; see [ScheduledActionName].
 	Name  string `json:"name"`

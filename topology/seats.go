@@ -2,8 +2,8 @@ package topology
 
 import "slices"
 
-// EtcdVolumesByGroup assigns the etcd volumes in t to control-plane groups. The instance of each group mounts one volume per etcd cluster
-// from its own zone.
+// EtcdVolumesByGroup assigns the etcd volumes in t to control-plane groups. The instance of each group mounts one volume per etcd
+// cluster from its own zone.
 //
 // A zone can have several groups, so attachments take precedence: attachedGroup returns the group of the instance that a volume
 // is attached to, or zero. An unattached volume goes to the first group in its zone that has no volume of that etcd cluster.
@@ -30,7 +30,7 @@ func EtcdVolumesByGroup(t Topology, attachedGroup func(Volume) Ref) map[Ref][]Vo
 	return byGroup
 }
 
-// EtcdVolumes returns the etcd volumes in t, except those marked with [TagRetired].
+// EtcdVolumes returns the etcd volumes in t, except those that are tagged for deletion with their cluster ([TagRetired]).
 func EtcdVolumes(t Topology) []Volume {
 	return slices.DeleteFunc(Of[Volume](t), func(v Volume) bool { return v.EtcdCluster == "" || v.Tags[TagRetired] != "" })
 }

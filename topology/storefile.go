@@ -12,18 +12,19 @@ type StoreFile struct {
 	Public bool `json:"public,omitempty"`
 	// Pending is the reason why Content cannot be computed yet, or empty.
 	Pending string `json:"pending,omitempty"`
-	// Karpenter is true if a change to this file makes Karpenter replace its nodes. The file is then written when the rollout
-	// reaches the workers. With lists the other files that Karpenter's nodes depend on. The same step writes them afterwards,
-	// in order.
+	// Karpenter is true if a change to this file makes Karpenter replace its nodes. Quorate then delays writing it until it is
+	// the workers' turn to be replaced. With lists the other files that Karpenter's nodes depend on. Quorate writes them right
+	// after this one, in order.
 	Karpenter bool       `json:"karpenter,omitempty"`
 	With      []BootFile `json:"with,omitempty"`
-	// IPsecAddon is the Cilium addon with [NoIPsecKeys]. It is set if the content to write depends on the IPsec keys.
+	// IPsecAddon is the Cilium addon's manifest with a placeholder for its IPsec keys ([NoIPsecKeys]). It is set if the content
+	// to write depends on the IPsec keys.
 	IPsecAddon string    `json:"ipsecAddon,omitempty"`
 	Ownership  Ownership `json:"ownership"`
 }
 
-// BootstrapChannel is the path of the bootstrap channel, which lists the addons. The control plane applies an addon when its hash in the
-// channel changes.
+// BootstrapChannel is the path of the bootstrap channel, which lists the addons. The control plane applies an addon when its hash
+// in the channel changes.
 const BootstrapChannel = "addons/bootstrap-channel.yaml"
 
 // KopsVersionFile is the path of the file that records which kops version wrote the state store.
@@ -41,8 +42,8 @@ func StoreURL(base string, overrides map[string]string, path string) string {
 	return base + "/" + path
 }
 
-// ParentFolder returns the parent of a cluster's folder. Quorate stores its own documents in .quorate there, because kops refuses to
-// delete a cluster whose folder contains unknown files.
+// ParentFolder returns the parent of a cluster's folder. Quorate stores its own documents in .quorate there, because kops refuses
+// to delete a cluster whose folder contains unknown files.
 func ParentFolder(folder string) string {
 	folder = strings.TrimRight(folder, "/")
 	if i := strings.LastIndex(folder, "/"); i > 0 && folder[i-1] != '/' {

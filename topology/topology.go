@@ -10,7 +10,8 @@ import (
 	"slices"
 )
 
-// A Topology is an immutable set of resources. Each reference in it points to another of its resources, or is [Given].
+// A Topology is an immutable set of resources. Each reference in it points to another of its resources, or is a literal AWS ID
+// ([Given]).
 type Topology struct {
 	byRef map[Ref]Resource
 	refs  []Ref // sorted by CompareRefs
@@ -43,7 +44,7 @@ func New(resources ...Resource) (Topology, error) {
 	return t, nil
 }
 
-// All yields every resource, sorted by [CompareRefs].
+// All yields every resource, sorted by kind in dependency order, then by name.
 func (t Topology) All() iter.Seq2[Ref, Resource] {
 	return func(yield func(Ref, Resource) bool) {
 		for _, ref := range t.refs {
@@ -94,7 +95,7 @@ type jsonEntry[R any] struct {
 	Resource R   `json:"resource"`
 }
 
-// MarshalJSON encodes the topology as an array of references and resources, sorted by [CompareRefs].
+// MarshalJSON encodes the topology as an array of references and resources, in the order of [Topology.All].
 func (t Topology) MarshalJSON() ([]byte, error) {
 	entries := make([]jsonEntry[Resource], 0, t.Len())
 	for ref, r := range t.All() {

@@ -4,7 +4,7 @@ import "net/netip"
 
 // VPC is a virtual private cloud, with its DHCP options association.
 type VPC struct {
-	// Name is the cluster name, or the id of a shared VPC.
+	// Name is the cluster name, or the ID of a shared VPC: an existing one that the cluster does not own.
 	Name string       `json:"name"`
 	CIDR netip.Prefix `json:"cidr"`
 	// AmazonIPv6 asks for an Amazon-provided IPv6 block; kops always does for its own VPCs.

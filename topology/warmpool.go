@@ -11,7 +11,8 @@ type WarmPool struct {
 	MaxPrepared int `json:"maxPrepared"`
 	// Reuse returns instances to the pool when the group shrinks.
 	Reuse bool `json:"reuse,omitzero"`
-	// Removing is true while AWS terminates the pool's instances and deletes the pool. It is only set in an observed topology.
+	// Removing is true while AWS terminates the pool's instances and deletes the pool. It is only set on a pool that was read
+	// from AWS.
 	Removing bool `json:"removing,omitzero"`
 }
 

@@ -4,7 +4,7 @@ package topology
 type ZoneAssociation struct {
 	Zone HostedZone `json:"zone"`
 	VPC  Ref        `json:"vpc"`
-	// Ownership is Shared if the VPC is shared, because its other users may rely on the association.
+	// Ownership is Shared if the cluster does not own the VPC, because its other users may rely on the association.
 	Ownership Ownership `json:"ownership"`
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // Assess computes the health of a cluster. previous is the cluster's last report, or zero. It provides the start times of
-// findings, and distinguishes a cluster that is starting from one that has failed.
+// findings (the problems that a report lists), and distinguishes a cluster that is starting from one that has failed.
 func Assess(o Observation, previous Report) Report {
 	a := &assessment{Observation: o, previous: previous, findings: map[State][]condition.Condition{}}
 	hasDowntime := o.Intent.Downtime.Code != ""
@@ -111,8 +111,8 @@ func (a *assessment) overallState() State {
 // mayBeStarting reports whether the cluster had no previous report, or was still starting in it.
 func (a *assessment) mayBeStarting() bool { return a.previous.State == "" || a.previous.Starting }
 
-// isStarting reports whether the cluster is still starting. That ends when the change is verified, or when a control-plane node
-// exceeds its recovery limit.
+// isStarting reports whether the cluster is still starting. That ends when Quorate has finished and verified its change to the
+// cluster, or when a control-plane node has had its full time to become ready.
 func (a *assessment) isStarting() bool {
 	if !a.Intent.Changing || !a.mayBeStarting() {
 		return false
@@ -143,8 +143,8 @@ func (a *assessment) isReplacingOnlyNode() bool {
 // used to work and were revoked.
 func (a *assessment) neverHadAccess(r Report) bool { return r.OnlyLacksAccess() && !r.hadAccess }
 
-// hasNewNodes reports whether a node without a known instance is not ready or has a failing system pod. [Validate] skips such
-// nodes, whose instances were launched after AWS was observed.
+// hasNewNodes reports whether a node without a known instance is not ready or has a failing system pod. The other checks skip
+// such nodes, whose instances were launched after AWS was observed.
 func (a *assessment) hasNewNodes() bool {
 	known := map[string]bool{"": true} // a pod that is not scheduled has no node
 	for _, m := range a.Instances {
@@ -162,6 +162,7 @@ func (a *assessment) canReadKubernetes() bool {
 	return !a.NoKubernetesAccess && a.KubernetesError == ""
 }
 
+// recoveryLimit returns how long a new instance of the group may take to become ready: 15 minutes unless configured.
 func (a *assessment) recoveryLimit(group topology.Ref) time.Duration {
 	return a.Rolling[group].RecoveryLimit()
 }
@@ -193,6 +194,7 @@ func HasLostQuorum(o Observation) bool {
 // hasLostMajority reports whether there is no leader and too many voters are known to be down to form a majority.
 func (e EtcdCluster) hasLostMajority() bool { return !e.HasLeader && e.Voters-e.Down < e.Majority }
 
+// checkEtcd adds a finding for each etcd cluster that has lost quorum, is out of space or cannot be checked.
 func (a *assessment) checkEtcd() {
 	for _, etcd := range a.Etcd {
 		lost := func(why string) {
@@ -223,6 +225,7 @@ func (a *assessment) hasWorkingNode() bool {
 	return slices.ContainsFunc(a.ControlPlane, func(n ControlPlaneNode) bool { return len(n.Faults) == 0 })
 }
 
+// checkKubernetesAPI adds a finding if the API cannot be read: Down if every control-plane node has a fault, else Unknown.
 func (a *assessment) checkKubernetesAPI() {
 	switch {
 	case a.NoKubernetesAccess:
@@ -241,6 +244,8 @@ func nodeDownFinding(n ControlPlaneNode, why any) condition.Condition {
 	return condition.Of(condition.ControlPlaneNodeDown, "zone", n.Zone, "why", why).WithSubject(n.Group)
 }
 
+// checkControlPlaneNodes adds a finding for each unavailable control-plane node. The finding does not affect the cluster's state
+// while Quorate is replacing the node on schedule.
 func (a *assessment) checkControlPlaneNodes() {
 	for _, n := range a.ControlPlane {
 		failureIndex := slices.IndexFunc(a.failures, func(f Failure) bool { return f.Pod.Name == "" && f.Instance.ID == n.Instance })
@@ -279,7 +284,7 @@ func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.
 	wasPlanned := findSame(a.previous.Pending, finding).Code != ""
 	switch {
 	case !n.Leaving.IsZero():
-		return true // a drain has its own timeout, after which the sync is blocked
+		return true // a drain has its own timeout, and an overdue drain is reported separately
 	case findSame(a.previous.Findings, finding).Code != "" && !a.previous.Expected:
 		return false // the node failed before the change began, or has already exceeded its limit
 	case !wasPlanned && !a.Intent.ReplacesControlPlane:
@@ -290,7 +295,7 @@ func (a *assessment) isPlannedReplacement(n ControlPlaneNode, finding condition.
 	return a.At.Sub(finding.Since) < 2*limit // includes the time to drain the previous instance
 }
 
-// isRecentlyLaunched reports whether an instance is younger than its group's recovery limit.
+// isRecentlyLaunched reports whether an instance is still within the time that its group allows for becoming ready.
 func (a *assessment) isRecentlyLaunched(m topology.Instance) bool {
 	return m.ID != "" && a.At.Sub(m.Launched) < a.recoveryLimit(cmp.Or(m.Group, m.Detached))
 }
@@ -326,6 +331,8 @@ func needsWorkers(g topology.AutoScalingGroup) bool { return g.Role == topology.
 
 func isWorker(m topology.Instance) bool { return m.Role != topology.ControlPlane }
 
+// checkWorkers adds a finding for each failing worker, which does not affect the cluster's state if the worker is booting or
+// being removed. The cluster is Down if workers have failed and none is ready.
 func (a *assessment) checkWorkers() {
 	var down []Failure
 	for _, f := range a.failures {

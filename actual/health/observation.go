@@ -13,7 +13,8 @@ type Observation struct {
 	Cluster
 	// Groups are the observed Auto Scaling groups.
 	Groups []topology.AutoScalingGroup
-	// Rolling has the time limits of the groups. It may be nil.
+	// Rolling has each group's rolling update settings, which say how long a new instance may take to become ready. It may be
+	// nil.
 	Rolling map[topology.Ref]topology.RollingUpdate
 
 	// ControlPlane is empty if there is none, or if it was not observed for lack of credentials.
@@ -23,7 +24,7 @@ type Observation struct {
 	KubernetesError string
 	// NoKubernetesAccess and NoEtcdAccess are set if Quorate has no credentials.
 	NoKubernetesAccess, NoEtcdAccess bool
-	// FailingCheck is a check of quorate.yaml that passed before the latest rollout, and fails now.
+	// FailingCheck describes a user's own health check, from quorate.yaml, that passed before the latest rollout, and fails now.
 	FailingCheck condition.Condition
 
 	Intent Intent
@@ -33,7 +34,7 @@ type Observation struct {
 type Intent struct {
 	// Downtime is set while the cluster is being stopped, is stopped, or is being restored or deleted.
 	Downtime condition.Condition
-	// Changing is set from the first step of a change until it is verified.
+	// Changing is true from when Quorate starts to apply a change until it has verified the cluster's health afterwards.
 	Changing bool
 	// ReplacesControlPlane is set while that change may take control-plane nodes out of service.
 	ReplacesControlPlane bool

@@ -18,7 +18,7 @@ const (
 	Unknown State = "Unknown"
 	// Degraded means that the cluster works, with less redundancy or with failing system pods.
 	Degraded State = "Degraded"
-	// Healthy means that nothing is wrong, apart from [Report.Pending].
+	// Healthy means that nothing is wrong, apart from nodes and pods that are starting or being replaced on schedule.
 	Healthy State = "Healthy"
 )
 
@@ -34,7 +34,7 @@ type Report struct {
 	Expected bool `json:"expected,omitempty"`
 	// Findings are the reasons why the cluster is not healthy, worst first.
 	Findings []condition.Condition `json:"findings,omitempty"`
-	// Pending are the nodes and pods that are starting or being replaced. Each becomes a finding at its time limit.
+	// Pending are the nodes and pods that are starting or being replaced. Each moves to Findings if it takes too long.
 	Pending []condition.Condition `json:"pending,omitempty"`
 	// Etcd has the member counts of the observed etcd clusters, main first.
 	Etcd       []Quorum  `json:"etcd,omitempty"`

@@ -47,7 +47,8 @@ func (a *Account) CompareRotating(ctx context.Context, baselines []*Baseline) (m
 	return a.compareLists(ctx, baselines, true)
 }
 
-// compareLists reads either the rotating or the regular lists, each of them once for all baselines.
+// compareLists returns the baselines that are out of date. It reads the expensive lists if rotating is set, and otherwise the
+// regular ones, each of them once for all baselines.
 func (a *Account) compareLists(ctx context.Context, baselines []*Baseline, rotating bool) (map[*Baseline]string, error) {
 	type listKey struct {
 		list  *resourceList
@@ -79,7 +80,8 @@ func (a *Account) compareLists(ctx context.Context, baselines []*Baseline, rotat
 	return changed, err
 }
 
-// findStale returns the queries whose results have changed. If the list cannot be read, it returns all queries and the error.
+// findStale reads one account-wide list, and returns the recorded reads (queries) whose results have changed since. If the list
+// cannot be read, it returns all queries and the error.
 func findStale(ctx context.Context, s listRequest) ([]*query, error) {
 	sums, err := sumQueries(ctx, s)
 	if err != nil {
@@ -88,8 +90,8 @@ func findStale(ctx context.Context, s listRequest) ([]*query, error) {
 	return slices.DeleteFunc(slices.Clone(s.queries), func(q *query) bool { return sums[q] == q.sum }), nil
 }
 
-// A Rotation repeats the reads that no account-wide list covers. A read that several clusters share, such as describing an
-// image, is sent only once.
+// A Rotation detects changes by sending again those recorded reads that cannot be answered by listing the whole account. A read
+// that several clusters share, such as describing an image, is sent only once.
 type Rotation struct {
 	account *Account
 	hashes  sync.Map // of uint64, by readKey

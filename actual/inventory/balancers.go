@@ -110,7 +110,7 @@ func owningCluster(elbTags []elbtypes.Tag) string {
 	return tags[topology.TagCluster]
 }
 
-// balancerTags lists the tags of the load balancers and target groups that the queries ask for.
+// balancerTags lists the tags of those load balancers and target groups whose tags an earlier reconcile has read.
 var balancerTags = &resourceList{name: "tags of load balancers", rotates: true, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	var arns []string
 	for _, q := range s.queries {

@@ -27,7 +27,8 @@ var (
 // clusterTag is the name of the filter that selects a cluster's resources.
 const clusterTag = "tag:" + topology.TagCluster
 
-// hasClusterTag limits the large lists to resources with a cluster tag. A query for any other resource must select it by ID.
+// hasClusterTag limits the large lists to resources with a cluster tag. Reads that filter on any other tag cannot be checked
+// against these lists.
 var hasClusterTag = []types.Filter{awsapi.Filter("tag-key", topology.TagCluster)}
 
 // withTags appends an attribute named tag:KEY for each tag.
@@ -198,7 +199,7 @@ func groupItems(out *autoscaling.DescribeAutoScalingGroupsOutput) []item {
 	})
 }
 
-// readUnpaged is like [readPages] for a single response. It returns err if the call that produced out failed.
+// readUnpaged calls found for each item of one response. It returns err instead if the call that produced out failed.
 func readUnpaged[Output any](out *Output, err error, items func(*Output) []item, found func(item)) error {
 	if err != nil {
 		return err

@@ -92,8 +92,8 @@ func eventRuleItems(out *eventbridge.ListRulesOutput) []item {
 	return itemsOf(out.Rules, func(r *ebtypes.Rule) []attribute { return []attribute{newAttribute("name", r.Name)} })
 }
 
-// hostedZones and records are rotating lists, because Route 53 allows only five requests per second for an account and each
-// cluster may have its own zone.
+// hostedZones and records are not read in every check for changes, because Route 53 allows only five requests per second for an
+// account and each cluster may have its own zone.
 var hostedZones = &resourceList{name: "hosted zones", rotates: true, read: func(ctx context.Context, s listRequest, found func(item)) error {
 	for in := (&route53.ListHostedZonesByNameInput{MaxItems: page100}); ; {
 		out, err := s.clients.Route53.ListHostedZonesByName(ctx, in)

@@ -13,7 +13,7 @@ import (
 type resourceList struct {
 	// name describes the list in log messages.
 	name string
-	// rotates is set if only [Account.CompareRotating] reads the list.
+	// rotates is set if the list is too expensive to read in every check for changes. Only [Account.CompareRotating] reads it.
 	rotates bool
 	// attributes are the names of the EC2 filters that the list supports in addition to tags.
 	attributes []string
@@ -74,7 +74,8 @@ func (f filter) matches(it item) bool {
 	})
 }
 
-// A query is one read of a reconcile, expressed as filters on an account-wide list.
+// A query is one AWS read that a reconcile made, expressed as filters on an account-wide list. Evaluating it against a fresh list
+// shows whether the response has changed.
 type query struct {
 	list    *resourceList
 	scope   listScope
@@ -96,7 +97,8 @@ func (q *query) key() string {
 	return strings.Join(parts, "\x00")
 }
 
-// A queryIndex finds the queries that may match an item. Without it, a check would take quadratic time.
+// A queryIndex finds the queries that may match an item. Without it, evaluating all queries against a list would take quadratic
+// time.
 type queryIndex struct {
 	// byAffix indexes each query by the values of its first indexable filter, grouped by that filter's affix.
 	byAffix map[int]map[attribute][]*query

@@ -24,7 +24,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A response is a read that has been converted to a query, together with the items that AWS returned.
+// A response is one AWS read of a reconcile, restated as a query (filters on a list of all such resources in the account),
+// together with the items that AWS returned.
 type response struct {
 	*query
 	items []item
@@ -42,8 +43,8 @@ func convertRead(r awsapi.Read, cluster string) response {
 	return response{}
 }
 
-// outputItems returns the items in a read's output, or nil if the read failed. The recorder only accepts a failed read if the
-// error is "not found".
+// outputItems returns the items in a read's output, or nil if the read failed. Callers only use the result of a failed read if
+// the error is "not found".
 func outputItems[Output any](r awsapi.Read, items func(*Output) []item) []item {
 	if out, ok := r.Output.(*Output); ok && r.Err == nil {
 		return items(out)
@@ -71,6 +72,7 @@ func newFilteredResponse(l *resourceList, items []item, filters []ec2types.Filte
 	return response{query: q, items: items}
 }
 
+// convertEC2Read restates an EC2 or Auto Scaling read as a query. It returns zero if no account-wide list covers the read.
 func convertEC2Read(r awsapi.Read, cluster string) response {
 	switch in := r.Input.(type) {
 	case *ec2.DescribeVpcsInput:
@@ -125,6 +127,7 @@ func (r response) markPartial() response {
 	return r
 }
 
+// convertIAMRead restates a read of IAM roles or OIDC providers as a query. It returns zero for any other read.
 func convertIAMRead(r awsapi.Read, cluster string) response {
 	entries := func(part string, role *string, values []string) (all []item) {
 		for _, value := range values {
@@ -158,6 +161,7 @@ func convertIAMRead(r awsapi.Read, cluster string) response {
 	return response{}
 }
 
+// convertOtherRead restates an ELB, EventBridge, Route 53 or S3 read as a query, or returns zero if no list covers it.
 func convertOtherRead(r awsapi.Read, cluster string) response {
 	object := func(bucket, key *string, items []item) response {
 		return response{query: objectQuery(r.Region, bucket, *key, *key), items: items}
@@ -174,7 +178,7 @@ func convertOtherRead(r awsapi.Read, cluster string) response {
 	case *route53.ListHostedZonesByNameInput:
 		out, _ := r.Output.(*route53.ListHostedZonesByNameOutput)
 		return newResponse(hostedZones, outputItems(r, zoneItems), equals("name", listZoneNames(cluster, in, out)...)).markPartial()
-	case *route53.ListResourceRecordSetsInput: // Recorder.Baseline fills in the values of the name filter
+	case *route53.ListResourceRecordSetsInput: // the name filter is filled in when recording ends
 		q := &query{list: records, scope: listScope{id: *in.HostedZoneId}, filters: []filter{equals("name"), equals("type", "A", "AAAA")}}
 		return response{query: q, items: outputItems(r, recordItems), partial: true}
 	case *s3.GetObjectInput:
@@ -191,7 +195,8 @@ func convertOtherRead(r awsapi.Read, cluster string) response {
 	return response{}
 }
 
-// isImplied reports whether a read needs no check, because its response can only change if that of another read does.
+// isImplied reports whether a read need not be watched for changes, because its response can only change if that of another read
+// does.
 func isImplied(r awsapi.Read) bool {
 	switch r.Input.(type) {
 	case *ec2.DescribeLaunchTemplateVersionsInput: // versions are immutable, and the template has the latest version number

@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// A Recorder records the AWS reads of one reconcile. It is safe for concurrent use.
+// A Recorder records the AWS reads of one reconcile. Its result is a baseline: the requests and hashes of their responses, from
+// which later checks detect changes in AWS. It is safe for concurrent use.
 type Recorder struct {
 	account *Account
 	cluster string
@@ -64,8 +65,8 @@ func (r *Recorder) FindBalancers(ctx context.Context) ([]string, error) {
 	return arns, nil
 }
 
-// recordRead stores a read as a query on an account-wide list if possible, and otherwise as a call to repeat. If neither works,
-// it sets r.err.
+// recordRead stores a read as a query (filters on a list of all such resources in the account) if possible, and otherwise as a
+// call to repeat. If neither works, it sets r.err.
 func (r *Recorder) recordRead(sent awsapi.Read) {
 	// If the reconcile did not need the response to a denied read, a check does not need it either.
 	if _, denied := awsapi.DeniedAction(sent.Err); denied || isImplied(sent) {

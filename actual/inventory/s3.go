@@ -10,8 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// quorateDocuments lists Quorate's own few objects. kopsFiles lists the files of kops. It rotates, because kops's folders also
-// contain thousands of backups and listing them takes about two requests per cluster.
+// quorateDocuments lists Quorate's own few objects. kopsFiles lists the files of kops. It is not read in every check for changes,
+// because kops's folders also contain thousands of backups and listing them takes about two requests per cluster.
 var (
 	quorateDocuments = &resourceList{name: "Quorate's state", read: readObjects}
 	kopsFiles        = &resourceList{name: "the state store", rotates: true, read: readObjects}
@@ -22,8 +22,8 @@ const stateFolder = "/.quorate/"
 // lastKey sorts after every key with the same prefix.
 const lastKey = "\U0010FFFF"
 
-// objectQuery returns a query for the keys from first to last, inclusive. A range excludes leases, because they change with
-// every reconcile.
+// objectQuery returns a query for the keys from first to last, inclusive. A range excludes the lock files (lease.json), because
+// they change with every reconcile.
 func objectQuery(region string, bucket *string, first, last string) *query {
 	q := &query{list: kopsFiles, scope: listScope{aws.ToString(bucket), region}, filters: []filter{equals("key", first)}}
 	if first != last {
@@ -50,7 +50,7 @@ func objectItems(out *s3.ListObjectsV2Output) (all []item) {
 	return all
 }
 
-// readObjects lists a bucket in key order, skipping ahead over the key ranges that no query covers.
+// readObjects lists a bucket in key order, skipping ahead over the key ranges that no reconcile has read.
 func readObjects(ctx context.Context, s listRequest, found func(item)) error {
 	clients, err := s.account.connect(ctx, s.scope.region)
 	if err != nil {

@@ -1,8 +1,8 @@
 // Package vitals reads the recent activity of a cluster's Auto Scaling groups and the age of its etcd snapshots.
 //
-// Package checkup evaluates this data; plans do not use it. Start with [ReadGroups], which reads each group's desired capacity, the
-// launch template versions of the group and its instances, and its recent scaling activities. [ReadSnapshots] reads when the etcd
-// volumes were last snapshotted.
+// Package checkup uses this data to diagnose a cluster; plans do not use it. Start with [ReadGroups], which reads each group's
+// desired capacity, the launch template versions of the group and its instances, and its recent scaling activities.
+// [ReadSnapshots] reads when the etcd volumes were last snapshotted.
 package vitals
 
 import (

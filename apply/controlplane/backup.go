@@ -49,7 +49,7 @@ const (
 	BackupFailed    BackupState = "error"
 )
 
-// Summarize summarizes the snapshots of an etcd cluster that are at most maxAge old: whether one is completed, is pending, or has just
+// Summarize reports whether an etcd cluster has a snapshot, at most maxAge old, that is completed, is pending, or has just
 // failed.
 func (all Backups) Summarize(etcd string, now time.Time, maxAge time.Duration) rollout.Backup {
 	state := rollout.Backup{Etcd: etcd}
@@ -71,7 +71,8 @@ func (all Backups) Summarize(etcd string, now time.Time, maxAge time.Duration) r
 }
 
 // findSnapshotSource picks the member of an etcd cluster whose volume is snapshotted. It must be a healthy voter, unless it is
-// the only member. Followers are preferred to the leader, and a member on the leaving node is the last choice.
+// the only member. Followers are preferred to the leader, and a member on leaving, the node that is about to be terminated, is
+// the last choice.
 func (s Status) findSnapshotSource(etcd string, leaving Node) (Member, bool) {
 	i := slices.IndexFunc(s.Etcd, func(r etcdclient.Report) bool { return r.Name == etcd })
 	if i < 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// GroupRepairFacts returns the repair facts that control-plane and worker groups have in common. Callers add the rest.
+// GroupRepairFacts collects what the repair rules need to know about any Auto Scaling group: its settings, the tags that record
+// earlier rollouts and repairs, and the health of its rollout. Callers add the facts about instances.
 func (r *Run) GroupRepairFacts(group topology.AutoScalingGroup, live Group) repair.Group {
 	template, _ := topology.Find[topology.LaunchTemplate](r.Want, group.LaunchTemplate)
 	marks := r.ReadMarks(group.Ref(), live.Marks)
@@ -23,15 +24,15 @@ func (r *Run) GroupRepairFacts(group topology.AutoScalingGroup, live Group) repa
 	}
 }
 
-// gatherRepairFacts returns the input for [repair.Node.NextAction]. It makes additional AWS calls only for a node that has a
-// problem.
+// gatherRepairFacts collects what is needed to choose the repair of a control-plane node: the state of its group, instances, etcd
+// members and volumes. It makes additional AWS calls only for a node that has a problem.
 func (r *Run) gatherRepairFacts(ctx context.Context, s Status, n Node) (repair.Node, error) {
 	live := s.facts.Groups[n.Group.Name]
 	facts := repair.Node{
 		Group: r.GroupRepairFacts(n.wanted, live), Zone: n.Zone, OtherVersions: s.describeOtherVersions(n), Problems: s.nodeProblems(n), HealthChecks: n.healthChecks,
 	}
 	if r.transferState(n).Failure.Code != "" {
-		facts.RolloutPending = false // the rollout has given up on this node, so it is repaired like any other
+		facts.RolloutPending = false // the rollout cannot move etcd leadership off this node, so repairs apply to it
 	}
 	for _, i := range live.activeInstances() {
 		instance := s.facts.Instances[i.ID].Instance

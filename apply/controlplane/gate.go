@@ -11,8 +11,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// CheckRemoval is the quorum gate. It decides whether the instance of a group may be taken out of service now. Every other
-// control-plane node must be ready, including those in the same zone, and the quorum rules of every etcd cluster must agree.
+// CheckRemoval is the quorum gate: it decides whether the instance of a group may be taken out of service now. Every other
+// control-plane node must be ready, including those in the same zone, and every etcd cluster must keep a healthy majority without
+// the node.
 func (s Status) CheckRemoval(group topology.Ref) quorum.Verdict {
 	candidate := s.findNode(group)
 	var inProgress []string
@@ -46,8 +47,8 @@ func (s Status) CheckRemoval(group topology.Ref) quorum.Verdict {
 // etcdUpgradeInProgress returns a condition while etcd-manager restarts the members one by one with another etcd version.
 // etcd-manager begins that when a node has booted, and continues only while all members are healthy.
 //
-// After the newest node's recovery limit the upgrade counts as stuck, and no longer blocks: an old node may lack the new etcd
-// binary, and then only its replacement helps.
+// Once the newest node's time to become ready (quorate.dev/ready-within) is over, the upgrade counts as stuck, and no longer
+// blocks: an old node may lack the new etcd binary, and then only its replacement helps.
 func (s Status) etcdUpgradeInProgress() condition.Condition {
 	var until time.Time
 	for _, n := range s.Nodes {
@@ -127,7 +128,8 @@ func (s Status) findUnreadyNode(except topology.Ref) (Node, bool) {
 	return s.Nodes[i], true
 }
 
-// describeOtherFault returns the zone and first fault of a node outside the given group, or "" if no such node has a fault.
+// describeOtherFault returns the zone and first fault of a node outside the given group, or "" if there is none. A fault is an
+// unhealthy etcd member, or a problem in AWS that Quorate did not cause.
 func (s Status) describeOtherFault(group topology.Ref) string {
 	for _, n := range s.Nodes {
 		if n.Group != group && len(n.Faults) > 0 {

@@ -19,12 +19,14 @@ import (
 type Groups interface {
 	// Group returns the current state of the named group.
 	Group(ctx context.Context, name string) (Group, error)
-	// Mark writes a mark as a tag on a group, and Unmark removes such tags. The tags are not propagated to instances.
+	// Mark writes a mark, the record of a rollout or a repair, as a tag on a group, and Unmark removes such tags. The tags are
+	// not propagated to instances.
 	Mark(ctx context.Context, group, key string, value repair.Mark) error
 	Unmark(ctx context.Context, group string, keys []string) error
-	// ArchiveBootFiles saves the group's current boot files, so that it can roll back to that launch template version.
+	// ArchiveBootFiles saves the state store files that the group's instances now boot from, so that it can roll back to that
+	// launch template version.
 	ArchiveBootFiles(ctx context.Context, group topology.Ref, version string) error
-	// UpdateGroup writes the group's desired settings, and pins it to the desired launch template.
+	// UpdateGroup writes the group's desired settings, and sets (pins) the launch template version that it launches.
 	UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error
 	// RollBack pins a group to the last launch template version that worked.
 	RollBack(ctx context.Context, group, version string) error
@@ -32,8 +34,9 @@ type Groups interface {
 	ImageOf(ctx context.Context, template topology.Ref, version string) (string, error)
 }
 
-// BeginGroupRollout must be called before a rollout changes a group. It returns an error while the cluster is halted or paused, or if an
-// irreversible rollout is not confirmed. Otherwise it records the group's current launch template version for a rollback.
+// BeginGroupRollout must be called before a rollout changes a group. It returns an error while the cluster is paused, or is
+// halted: a failed rollout stops all others. It also does if the rollout cannot be undone and its commit is not known to be the
+// newest. Otherwise it records the group's current launch template version for a rollback.
 func (r *Run) BeginGroupRollout(ctx context.Context, group topology.AutoScalingGroup) error {
 	if err := r.CheckRolloutAllowed(); err != nil {
 		return err
@@ -41,8 +44,8 @@ func (r *Run) BeginGroupRollout(ctx context.Context, group topology.AutoScalingG
 	return r.BeginGroupRolloutDespiteHalt(ctx, group)
 }
 
-// BeginGroupRolloutDespiteHalt is [Run.BeginGroupRollout] without the check for a halt. It is for a group that gets its launch template now, but does
-// not replace instances yet.
+// BeginGroupRolloutDespiteHalt records the group's current launch template version for a rollback, even while rollouts are
+// halted. A pause still blocks it. It is for a group that gets its launch template now, but does not replace instances yet.
 func (r *Run) BeginGroupRolloutDespiteHalt(ctx context.Context, group topology.AutoScalingGroup) error {
 	if !r.Plan.Change(group.Ref()).ChangesTemplateVersion() && group.Role != topology.ControlPlane {
 		return nil
@@ -61,8 +64,8 @@ func (r *Run) BeginGroupRolloutDespiteHalt(ctx context.Context, group topology.A
 	return r.recordRollout(ctx, group, live.Pinned, marks.RolledFrom)
 }
 
-// CheckRolloutAllowed returns a [*condition.WaitError] if no rollout may proceed in this run. It also reads the halt marks from
-// planning, so that a halt counts even if its group could not be observed.
+// CheckRolloutAllowed returns a [*condition.WaitError] if no rollout may proceed in this run. It also checks the halt tags that
+// were read when the plan was made, so that a halt counts even if its group could not be observed.
 func (r *Run) CheckRolloutAllowed() error {
 	reason := r.haltReason
 	for _, group := range slices.SortedFunc(maps.Keys(r.Marks), topology.CompareRefs) {
@@ -114,8 +117,8 @@ func (r *Run) writeHaltMark(ctx context.Context, j RepairDecision) error {
 	return r.Writer.Mark(ctx, j.Group.Name, topology.TagHalted, mark)
 }
 
-// ReadMarks parses the marks in a group's tags. It drops a halt that has ended. It also drops the record of terminations if the
-// manifests have changed since, because a commit may have fixed their cause.
+// ReadMarks parses the marks in a group's tags. It drops a halt that a commit or a confirmed retry has ended. It also drops the
+// record of terminations if the manifests have changed since, because a commit may have fixed their cause.
 func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
 	marks := repair.ParseMarks(tags)
 	if marks.Halt == in.EndedHalts[group] {
@@ -127,7 +130,7 @@ func (in Input) ReadMarks(group topology.Ref, tags topology.Tags) repair.Marks {
 	return marks
 }
 
-// RetryHalt returns the confirmation request that ends a halt without a change to the manifests.
+// RetryHalt returns what a user must confirm to end a halt without a change to the manifests.
 func RetryHalt(scope confirm.Scope, group topology.Ref, halt repair.Mark) confirm.Request {
 	return scope.Request(confirm.Retry, "retry the halted rollout of "+group.String(), group, halt.Digest, halt.At.Unix())
 }
@@ -180,7 +183,7 @@ func (r *Run) isBlockedByPause(group topology.AutoScalingGroup, marks repair.Mar
 }
 
 // checkHaltAndPause returns a [*condition.WaitError] if the node may not be replaced now: the cluster is halted, or it was
-// paused before the group's rollout began, or the node was set aside during the pause.
+// paused before the group's rollout began, or the node's drain got stuck during the pause and was postponed.
 func (p *replacement) checkHaltAndPause() error {
 	if err := p.CheckRolloutAllowed(); err != nil || p.node.Group.IsZero() {
 		return err

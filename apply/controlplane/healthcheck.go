@@ -28,8 +28,9 @@ func (o Observer) collectHealthChecks(ctx context.Context, s Status) {
 	}
 }
 
-// addEtcdChecks adds etcd's result to the health checks of each instance that has a problem. Unless the checks confirm that
-// the instance is broken, its members that do not answer become unknown: Quorate's own connection to them may be down.
+// addEtcdChecks adds etcd's result to the health checks of each instance that has a problem. Unless the checks confirm that the
+// instance is broken (at least two fail, and none succeeds), its members that do not answer become unknown: Quorate's own
+// connection to them may be down.
 func (s Status) addEtcdChecks() {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// PrepareIrreversible must be called before the state store is written. If the plan has an irreversible step that has not begun,
-// it calls [Input.ConfirmCommit] and returns its error.
+// PrepareIrreversible must be called before the state store is written. If the plan has an upgrade of Kubernetes or etcd that
+// cannot be undone and has not begun, it returns an error unless the commit is known to be the newest.
 //
 // A new etcd version reaches the state store before the first node is replaced, so later plans no longer show the change. Each
 // instance is therefore tagged with the etcd versions that it was launched for, which marks its replacement as irreversible.
@@ -40,7 +40,8 @@ func (r *Run) confirmCommit(ctx context.Context) error {
 	return r.ConfirmCommit(ctx)
 }
 
-// initialStatus returns the status from before the first step. If there is none, it observes the control plane now.
+// initialStatus returns the control plane's status from before the plan's first step. If there is none, it observes the control
+// plane now.
 func (r *Run) initialStatus(ctx context.Context) (Status, error) {
 	if r.seen != nil {
 		return *r.seen, nil
@@ -62,8 +63,9 @@ func (r *Run) isIrreversible(ctx context.Context, group topology.AutoScalingGrou
 	return launchedFor != "" && launchedFor != disruption.EtcdVersions(r.Want), err
 }
 
-// recordRollout writes the rolled-from mark of a group whose rollout begins: the template version to roll back to, and
-// whether that is possible. from is the mark that the group has, from a rollout that has not ended.
+// recordRollout tags a group whose rollout begins with the launch template version to roll back to, and with whether that is
+// possible. pinned is the version that the group launches now. from is the existing value of the tag, which is set if an earlier
+// rollout has not ended.
 func (r *Run) recordRollout(ctx context.Context, group topology.AutoScalingGroup, pinned string, from repair.Mark) error {
 	irreversible, err := r.isIrreversible(ctx, group)
 	if err == nil && irreversible {

@@ -62,15 +62,15 @@ func ParseTransferAttempts(value string) TransferAttempts {
 	return t
 }
 
-// RetryTransfer returns the confirmation request that resets the leadership transfer attempts. stuck reports that all attempts
-// are used up.
+// RetryTransfer returns what a user must confirm to reset the leadership transfer attempts. stuck reports that all attempts are
+// used up.
 func (n Node) RetryTransfer(scope confirm.Scope) (request confirm.Request, stuck bool) {
 	request = scope.Request(confirm.Retry, "try again to move etcd's leadership off "+n.Instance, n.Instance, n.transfers.Last.Unix())
 	return request, n.transfers.Count >= maxTransferAttempts
 }
 
-// transferAttempts returns the attempts made for the node. Used-up attempts are reset if a retry is confirmed and the cluster is
-// not paused.
+// transferAttempts returns the attempts to move etcd leadership off the node. Used-up attempts are reset if a user has confirmed
+// a retry and the cluster is not paused.
 func (r *Run) transferAttempts(n Node) TransferAttempts {
 	if retry, stuck := n.RetryTransfer(r.Confirmations); stuck && retry.Confirmed && r.Paused.Code == "" {
 		return TransferAttempts{}

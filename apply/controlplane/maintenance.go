@@ -100,9 +100,9 @@ type maintenanceRun struct {
 	status Status
 }
 
-// Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], and makes no call if
-// nothing is due. repairs reports on the NOSPACE alarms that were found. Afterwards [Run.InitialStatus] returns the status
-// after the last action.
+// Maintain repairs NOSPACE, and does the routine maintenance that is due. It must follow [Run.Repair], whose observation of the
+// control plane it uses, and makes no call if nothing is due. repairs reports on the NOSPACE alarms that were found. Afterwards
+// [Run.InitialStatus] returns the status after the last action.
 func (r *Run) Maintain(ctx context.Context) (done Maintenance, repairs []Repair) {
 	if r.seen == nil || r.Maintainer == nil {
 		return done, nil
@@ -147,7 +147,7 @@ func (m *maintenanceRun) runRoutineMaintenance(ctx context.Context, etcd string)
 }
 
 // mayDefragment returns why a routine defragmentation of the member must wait, or the zero condition. The policy must allow it,
-// no rollout may be in progress, all nodes must be ready, and the quorum gate must allow the member's node to be down.
+// no rollout may be in progress, all nodes must be ready, and every etcd cluster must keep its quorum without the member's node.
 func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition {
 	s := m.status
 	if m.Policy.Hold.Code != "" {
@@ -168,8 +168,9 @@ func (m *maintenanceRun) mayDefragment(etcd, member string) condition.Condition 
 	return condition.Condition{}
 }
 
-// defragmentAll defragments each member that is due, one at a time and the leader last. It calls gate before each member, and
-// returns the reason if it stops early.
+// defragmentAll defragments each member that is due, one at a time and the leader last. Before each member it calls gate, which
+// returns a reason to wait or the zero condition. phase says whether a pause stops the work. It returns the reason if it stops
+// early.
 func (m *maintenanceRun) defragmentAll(ctx context.Context, etcd string, phase disruption.Phase, due func(etcdclient.Size) bool, gate func(etcd, member string) condition.Condition) condition.Condition {
 	done := map[string]bool{}
 	transferred := false
@@ -273,7 +274,8 @@ func (m *maintenanceRun) refreshStatus(ctx context.Context) condition.Condition 
 	return condition.Condition{}
 }
 
-// checkAllowed returns a condition if the cluster is paused or the service is stopping.
+// checkAllowed returns a condition if the service is stopping, if the pause state cannot be read, or if the cluster is paused and
+// phase is not one that a pause allows.
 func (m *maintenanceRun) checkAllowed(ctx context.Context, phase disruption.Phase) condition.Condition {
 	if ctx.Err() != nil {
 		return condition.Of(condition.ServiceStopping)

@@ -14,16 +14,18 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Removal is the argument of the callback of [Run.RemoveNode]. By then the quorum gate is open and the node is out of service.
+// A Removal is the argument of the callback of [Run.RemoveNode]. By then the node is out of service, and the quorum gate (the
+// check that etcd keeps its quorum without the node) allows its removal.
 type Removal struct {
 	// Down reports that none of the node's etcd members works. A failed termination must then not block their replacement.
 	Down bool
-	// Confirm asks the gate again, and returns a [*condition.WaitError] unless it is open.
+	// Confirm checks quorum again, and returns a [*condition.WaitError] unless the node may still be removed.
 	Confirm func(context.Context) error
 }
 
 // RemoveNode takes the node of a group out of service as a rollout does, and then calls remove in place of terminating it.
-// Disruptive calls in remove get permits from the gate. The error is a [*condition.WaitError] even if remove succeeded.
+// Each AWS call in remove that can remove capacity is allowed only if the quorum gate still agrees. The error is a
+// [*condition.WaitError] even if remove succeeded.
 func (r *Run) RemoveNode(ctx context.Context, group topology.AutoScalingGroup, remove func(context.Context, Removal) error) (Result, error) {
 	s, err := r.Status(ctx)
 	if err != nil {
@@ -110,7 +112,8 @@ func (s Status) assumeDown(group topology.Ref) Status {
 	return s
 }
 
-// adjustFactsForRemoval adapts the rollout facts to a node whose etcd members get new volumes.
+// adjustFactsForRemoval adapts p.facts to a node whose etcd members get new volumes. An unhealthy node is removed as in a repair,
+// and one on which no member works needs no drain or leadership transfer.
 func (p *replacement) adjustFactsForRemoval() {
 	works := slices.ContainsFunc(p.node.Members, func(m Member) bool { return m.Health == quorum.Healthy || m.IsLeader })
 	p.facts.Down = !works

@@ -25,8 +25,8 @@ type Remover interface {
 	// Deregister removes an instance from a load balancer, and Register adds it again.
 	Deregister(ctx context.Context, balancer topology.Ref, instance string) error
 	Register(ctx context.Context, balancer topology.Ref, instance string) error
-	// DrainNode performs one step of a drain, and returns what remains. Uncordon undoes the drain and returns the node to
-	// service.
+	// DrainNode evicts the pods that can be evicted now, and returns what remains. Uncordon undoes the drain and returns the node
+	// to service.
 	DrainNode(ctx context.Context, group topology.Ref, node kube.Node) (kube.Progress, error)
 	Uncordon(ctx context.Context, node kube.Node) error
 	// PostponeDrain is Uncordon for a node that could not be drained. It also records that on the node.
@@ -37,7 +37,8 @@ type Remover interface {
 	CompleteHooks(ctx context.Context, group topology.Ref, live Group, nodes map[string]kube.Node) error
 }
 
-// executeMove executes one move, and records its effect in p.facts.
+// executeMove performs one action of a node's replacement, such as a snapshot, a drain or the termination, and records its effect
+// in p.facts.
 func (p *replacement) executeMove(ctx context.Context, verb rollout.Verb) error {
 	switch verb {
 	case rollout.TakeBackup:
@@ -95,7 +96,7 @@ func (p *replacement) updateGroup(ctx context.Context) error {
 	return p.Writer.UpdateGroup(disruption.WithPermits(ctx, p.permitWithFreshStatus), p.group)
 }
 
-// takeBackups starts a snapshot for each etcd cluster that has no fresh or pending one, and prunes old snapshots.
+// takeBackups starts a snapshot for each etcd cluster that has no recent or pending one, and prunes old snapshots.
 func (p *replacement) takeBackups(ctx context.Context) error {
 	for i := range p.facts.Backups {
 		b := &p.facts.Backups[i]
@@ -130,8 +131,8 @@ func (p *replacement) deregisterInstance(ctx context.Context) error {
 	return nil
 }
 
-// drainNode performs one step of the drain. If the cluster is paused and the drain of a rollout is stuck, it returns the node to
-// service.
+// drainNode evicts the pods that can be evicted now. If the cluster is paused and the drain of a rollout is blocked or overdue,
+// it returns the node to service.
 func (p *replacement) drainNode(ctx context.Context) (err error) {
 	if p.broken == nil {
 		// The error is ignored: the node is already out of service, and its drain must finish even if the record cannot be
@@ -157,8 +158,8 @@ func (p *replacement) drainNode(ctx context.Context) (err error) {
 	return cmp.Or(p.Remover.PostponeDrain(ctx, p.node.kubeNode), condition.Wait(p.Paused))
 }
 
-// terminateInstance terminates the instance, or calls p.remove if that is set. For a repair it first records the termination on
-// the group.
+// terminateInstance terminates the instance, or calls p.remove instead if the node's etcd members get new volumes. For a repair
+// it first records the termination on the group.
 func (p *replacement) terminateInstance(ctx context.Context) error {
 	p.result.Acted = true
 	if p.broken != nil {

@@ -36,7 +36,7 @@ func (s *Status) ignoreKubernetes() {
 	}
 }
 
-// withQuotas assumes the quota of the manifests for members that did not report theirs.
+// withQuotas returns a copy of the report in which members that did not report a quota have the one from the manifests.
 func (p MaintenancePolicy) withQuotas(r etcdclient.Report) etcdclient.Report {
 	sizes := map[string]etcdclient.Size{}
 	for name, s := range r.Sizes {

@@ -18,7 +18,7 @@ import (
 )
 
 // An Observer reads the current state of one cluster's control plane. It changes nothing. A plan is minutes old when its last
-// step runs, so the quorum gate uses a new observation instead of the plan's.
+// step runs, so the quorum check before a node's removal uses a new observation instead of the plan's.
 type Observer struct {
 	Cluster string
 	Reader  Reader

@@ -12,8 +12,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// issuePermit issues a permit for a call that can terminate the group's instance, if the quorum gate allows its removal. It
-// returns a [*condition.WaitError] otherwise.
+// issuePermit issues a permit, the short-lived authorization for one AWS call that can terminate the group's instance. It returns
+// a [*condition.WaitError] if a pause blocks the call, or unless the quorum gate agrees: all other nodes must be ready, and etcd
+// must keep its quorum without this one.
 func (r *Run) issuePermit(ctx context.Context, s Status, group topology.Ref, phase disruption.Phase) (*disruption.Permit, error) {
 	if verdict := s.CheckRemoval(group); verdict.Answer != quorum.Proceed {
 		return nil, condition.Wait(verdict.Reason)
@@ -22,7 +23,8 @@ func (r *Run) issuePermit(ctx context.Context, s Status, group topology.Ref, pha
 }
 
 // BeginChange starts an in-place change of a control-plane group's settings. It checks the quorum gate once for the whole
-// change, including fields that are written by non-disruptive calls. Arguments and errors are those of [Run.PermitChange].
+// change, including fields that are written by non-disruptive calls. what names the change for the operator. The error is a
+// [*condition.WaitError], or a [*condition.FailureError] if the gate refuses.
 func (r *Run) BeginChange(ctx context.Context, group topology.Ref, what string) error {
 	s, err := r.Status(ctx)
 	if err == nil {
@@ -88,7 +90,8 @@ func (s Status) checkScaledUp() error {
 	return nil
 }
 
-// isRecovering reports whether some node is not ready because it is being replaced, or is still within its recovery limit.
+// isRecovering reports whether some node is not ready because it is being replaced, or still has time to become ready after its
+// launch.
 func (s Status) isRecovering(now time.Time) bool {
 	return slices.ContainsFunc(s.Nodes, func(n Node) bool {
 		return !n.Ready() && (!n.Leaving.IsZero() || now.Sub(n.Launched) < s.rolling[n.Group].RecoveryLimit())
@@ -114,8 +117,8 @@ func (r *Run) CheckGrowth(ctx context.Context) error {
 	return r.CheckPause.Allow(ctx, disruption.Start)
 }
 
-// disruptionPhase classifies the next move as starting, repairing or finishing a disruption. That determines whether a pause
-// blocks it.
+// disruptionPhase classifies the replacement's next action as starting, repairing or finishing a disruption. That determines
+// whether a pause blocks it.
 func (p *replacement) disruptionPhase() disruption.Phase {
 	switch {
 	case p.facts.Leaving:
@@ -126,13 +129,14 @@ func (p *replacement) disruptionPhase() disruption.Phase {
 	return disruption.Start
 }
 
-// permitMove issues the permit for one call of a move, from the status that the move was decided on.
+// permitMove issues the permit for one AWS call of the replacement's current action, from the status that the action was chosen
+// on.
 func (p *replacement) permitMove(ctx context.Context) (*disruption.Permit, error) {
 	return p.issuePermit(ctx, p.status, p.group.Ref(), p.disruptionPhase())
 }
 
-// permitWithFreshStatus issues a permit like permitMove, but observes again if the status is stale. It is for moves that make
-// many calls, such as updating the group's settings.
+// permitWithFreshStatus issues a permit like permitMove, but observes again if the status is more than a few seconds old. It is
+// for actions that make many calls, such as updating the group's settings.
 func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disruption.Permit, err error) {
 	s := p.status
 	if s.isStale() {
@@ -150,14 +154,14 @@ func (p *replacement) permitWithFreshStatus(ctx context.Context) (permit *disrup
 	return p.issuePermit(ctx, s, p.group.Ref(), p.disruptionPhase())
 }
 
-// confirmGate returns an error unless the quorum gate is open. It is for a step that needs no permit.
+// confirmGate returns an error unless the quorum gate allows the node's removal. It is for a step that needs no permit.
 func (p *replacement) confirmGate(ctx context.Context) error {
 	_, err := p.permitWithFreshStatus(ctx)
 	return err
 }
 
-// PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already
-// replaced. instance is empty for a call on its group.
+// PermitStaleTermination issues a permit for a call that can only terminate an instance whose etcd members were already replaced,
+// and so are stale. instance is empty for a call on its group.
 //
 // The full gate does not apply, because the new node is not ready yet. etcd must still have a majority without the instance:
 // until etcd-manager has removed a stale member, quorum may come to depend on it again.

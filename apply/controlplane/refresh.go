@@ -14,7 +14,7 @@ import (
 )
 
 // Compact returns a copy that is small enough to be kept for each cluster of a fleet. Use it for display and for
-// [Observer.Refresh] only, never for the quorum gate.
+// [Observer.Refresh] only, never to decide whether a node may be removed.
 func (s Status) Compact() Status {
 	s.Nodes = slices.Clone(s.Nodes)
 	s.facts = Facts{}
@@ -63,7 +63,8 @@ func (p MaintenancePolicy) IsDue(s Status) bool {
 	})
 }
 
-// Observation converts the status into the input of package actual/health.
+// Observation returns the state of the control-plane nodes and etcd clusters in the form from which actual/health derives the
+// cluster's health.
 func (s Status) Observation() health.Observation {
 	o := health.Observation{Cluster: health.Cluster{At: s.At, Nodes: s.kubeNodes}, KubernetesError: s.kubeError}
 	for _, n := range s.Nodes {

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// returnToService registers the instance with its load balancers again, and uncordons its node. The leaving tag is removed last,
-// so that the next reconcile finds the instance again after a crash.
+// returnToService registers the instance with its load balancers again, and uncordons its node. The tag that marks the instance
+// as out of service is removed last, so that the next reconcile finds the instance again after a crash.
 func (r *Run) returnToService(ctx context.Context, n Node) error {
 	r.MarkChanged()
 	for i, ref := range balancersOf(n.wanted) {
@@ -34,8 +34,8 @@ func (r *Run) returnToService(ctx context.Context, n Node) error {
 }
 
 // ReturnToServiceExcept returns instances that were taken out of service to service, for example because the commit was reverted or
-// another node must be repaired first. An instance that is still to be replaced stays out if it belongs to the group working, or
-// if working is zero.
+// another node must be repaired first. An instance that is still to be replaced stays out if it belongs to working, the group
+// that the caller is about to work on, or if working is zero.
 func (r *Run) ReturnToServiceExcept(ctx context.Context, s Status, working topology.Ref) error {
 	for _, n := range s.Nodes {
 		if n.Instance == "" || n.Leaving.IsZero() {
@@ -79,8 +79,8 @@ func (r *Run) recordReadyTimes(ctx context.Context, s Status) error {
 	return nil
 }
 
-// completeHooks completes the termination lifecycle hooks of the groups for which the quorum gate is open. Until its hook is
-// completed, an instance may still run an etcd member that quorum depends on.
+// completeHooks completes the termination lifecycle hooks of the groups whose node may be removed now without risk to etcd
+// quorum. Until its hook is completed, an instance may still run an etcd member that quorum depends on.
 func (r *Run) completeHooks(ctx context.Context, s Status) error {
 	for _, n := range s.Nodes {
 		if s.CheckRemoval(n.Group).Answer != quorum.Proceed {

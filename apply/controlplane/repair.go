@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A RepairDecision is the repair decision for one existing group that the manifests keep, after this run's limits are applied.
+// A RepairDecision says what this reconcile does to repair one existing Auto Scaling group that the manifests keep. A repair that
+// is due but not safe now has become a wait.
 type RepairDecision struct {
 	Group  topology.AutoScalingGroup
 	Facts  repair.Group
@@ -24,7 +25,7 @@ type RepairDecision struct {
 	Err error
 
 	// terminates is set if this run handles the termination of the group's node. gateOpen is set if the quorum gate allows it
-	// now.
+	// now: all other nodes are ready, and etcd keeps its quorum without this one.
 	terminates, gateOpen bool
 }
 
@@ -43,8 +44,8 @@ type Repair struct {
 	Err error
 }
 
-// WithError returns the repair with err added to its reason. Only an error that is not a wait or a postponement is also stored in
-// Err.
+// WithError returns the repair with err added to its reason. Only an error that is neither a wait nor a transient AWS error is
+// also stored in Err.
 func (done Repair) WithError(err error) Repair {
 	wait, waits := errors.AsType[*condition.WaitError](err)
 	switch {
@@ -186,8 +187,9 @@ func (r *Run) ApplyRepairs(ctx context.Context, decisions iter.Seq[RepairDecisio
 	return repairs
 }
 
-// ApplyRepair carries out the advice for a control-plane or worker group, with one or rarely two AWS writes. It terminates only
-// control-plane instances: the caller handles those of workers.
+// ApplyRepair carries out the advice for a control-plane or worker group, with one or rarely two AWS writes. For example, it tags
+// the group, detaches a volume or rolls the launch template back. It terminates only control-plane instances: the caller handles
+// those of workers.
 func (r *Run) ApplyRepair(ctx context.Context, j RepairDecision) Repair {
 	if j.terminates {
 		return r.terminateBrokenNode(ctx, j)
@@ -210,15 +212,16 @@ func (r *Run) ApplyRepair(ctx context.Context, j RepairDecision) Repair {
 	return done.WithError(err)
 }
 
-// withRecoveryPermits returns a context that permits calls which disrupt no running instance; see [disruption.Recovery].
+// withRecoveryPermits returns a context that authorizes AWS calls without a quorum check. It is for calls that affect no running
+// instance: rolling a launch template back, or detaching a volume from a dead instance.
 func (r *Run) withRecoveryPermits(ctx context.Context, phase disruption.Phase) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return r.CheckPause.Issue(ctx, disruption.Recovery, phase, time.Now())
 	})
 }
 
-// RecordTermination records on the group that a broken instance is terminated. Call it before the termination: the next reconcile uses
-// the mark to recognize the replacement.
+// RecordTermination records on the group that a broken instance is terminated. Call it before the termination: the next reconcile
+// uses that tag to recognize the replacement.
 func (r *Run) RecordTermination(ctx context.Context, facts repair.Group, instance string) error {
 	if facts.Marks.Halt.IsSet() || facts.Marks.Terminated.Instance == instance {
 		return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A replacement replaces the node of one group. It gathers the facts from which [rollout.Replacement.Next] chooses the next
-// move, and executes that move.
+// A replacement replaces the node of one group. It gathers the facts from which [rollout.Replacement.Next] chooses the next move
+// (an action such as a snapshot, a drain or the termination), and executes that move.
 type replacement struct {
 	*Run
 	group topology.AutoScalingGroup
@@ -36,7 +36,8 @@ type replacement struct {
 
 // A Result says how far a replacement got.
 type Result struct {
-	// Verdict is the last verdict of the quorum gate; nil if the gate was not checked.
+	// Verdict is the last answer of the quorum gate, the check that the node may be removed without risk to etcd quorum; nil if
+	// the gate was not checked.
 	Verdict *quorum.Verdict
 	// Acted reports that something was changed.
 	Acted bool
@@ -67,8 +68,8 @@ func (r *Run) Replace(ctx context.Context, s Status, group topology.AutoScalingG
 }
 
 // terminateBrokenNode terminates a broken node with the same moves as a rollout. It takes snapshots, deregisters and drains
-// where that is still possible, and checks the gate again just before the termination. If the gate is open, this run starts no
-// rollout and terminates no second node.
+// where that is still possible, and checks the gate again just before the termination. If the gate allows the termination, this
+// run starts no rollout and terminates no second node.
 func (r *Run) terminateBrokenNode(ctx context.Context, j RepairDecision) Repair {
 	done := Repair{Advice: j.Advice}
 	if j.gateOpen {
@@ -88,8 +89,8 @@ func (r *Run) terminateBrokenNode(ctx context.Context, j RepairDecision) Repair 
 	return done.WithError(err)
 }
 
-// runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is
-// stale, it is refreshed before a deregistration or a termination.
+// runMoves executes moves until the replacement is done or has to wait. The process may die after any move. If the status is more
+// than a few seconds old, it is refreshed before a deregistration or a termination.
 func (p *replacement) runMoves(ctx context.Context) error {
 	for {
 		move := p.facts.Next()

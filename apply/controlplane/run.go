@@ -25,9 +25,11 @@ type Run struct {
 	Leadership Leadership
 	// Maintainer is nil if etcd cannot be maintained.
 	Maintainer Maintainer
-	// SuspendValidation, if set, is called when the Kubernetes API is read-only, before any node is evaluated for repair.
+	// SuspendValidation restarts the time limits for unhealthy nodes and pods. If it is set, [Run.Repair] calls it when the
+	// Kubernetes API is read-only, before it evaluates any node.
 	SuspendValidation func(context.Context)
-	// CheckPause is called before each new disruption. If it is nil, none starts.
+	// CheckPause reads whether the cluster is paused. It is called before each new disruption, such as taking a node out of
+	// service. If it is nil, none starts.
 	CheckPause disruption.PauseCheck
 	// Validator compares nodes, pods and checks with the cluster before the rollout.
 	Validator Validator
@@ -37,7 +39,7 @@ type Run struct {
 	// seen is the status before the first step. changed is set once this run has changed something.
 	seen    *Status
 	changed atomic.Bool
-	// reconfigured is the group whose settings the gate has allowed to change in this run.
+	// reconfigured is the group whose settings this run has been allowed to change after a quorum check.
 	reconfigured atomic.Pointer[topology.Ref]
 	// haltReason is set if no rollout may proceed in this run. halted means that only an author can resume rollouts.
 	// terminatingBroken means that this run is terminating a broken node.
@@ -56,12 +58,13 @@ type Input struct {
 	Want, Have topology.Topology
 	// Marks are the tags in which Quorate records rollouts and repairs of each group, as read when the plan was made.
 	Marks map[topology.Ref]topology.Tags
-	// Planned is the status that the steps were ordered by; nil if there is none. The run reuses it unless it is stale.
+	// Planned is the control plane's status that the plan's steps were ordered by; nil if there is none. The run reuses it unless
+	// it is stale: more than a few seconds old.
 	Planned *Status
 	// Digest is the hash of the manifests. Paused is set, with the reason, if no new work may begin.
 	Digest string
 	Paused condition.Condition
-	// EndedHalts are the marks of halts that no longer count, by group.
+	// EndedHalts has, by group, the record of a failed (halted) rollout that a commit or a confirmed retry has ended.
 	EndedHalts    map[topology.Ref]repair.Mark
 	Confirmations confirm.Scope
 	// Policy says how etcd is maintained.
@@ -75,7 +78,8 @@ type Input struct {
 type Validator interface {
 	// MayReplace returns the zero condition if the replacement of a working instance may begin.
 	MayReplace(group topology.Ref, instance string, drains bool) condition.Condition
-	// RecordDrain is called before each step of a drain.
+	// RecordDrain records what runs on the node, so that its pods can be checked later. It is called before each round of
+	// evictions.
 	RecordDrain(ctx context.Context, node kube.Node) error
 	Health(group topology.Ref) repair.Health
 	// ChangedAddons are the sorted names of the addons that the rollout has changed.

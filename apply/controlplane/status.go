@@ -35,7 +35,7 @@ type Status struct {
 	probeTargets []etcdclient.Cluster
 	// rolling holds the rolling-update settings of each group.
 	rolling map[topology.Ref]topology.RollingUpdate
-	// probedAt is when etcd was probed, by the local clock; see [Status.isStale].
+	// probedAt is when etcd was probed, by the local clock. The age of the status counts from it.
 	probedAt time.Time
 }
 
@@ -155,7 +155,7 @@ func (s Status) Order() order.Status {
 	return status
 }
 
-// Quorum returns, for each etcd cluster, the quorum verdict with no member taken out.
+// Quorum returns, for each etcd cluster, whether it has quorum as it is now, with the vote counts.
 func (s Status) Quorum() []quorum.Verdict {
 	var verdicts []quorum.Verdict
 	for _, report := range s.Etcd {
@@ -164,8 +164,8 @@ func (s Status) Quorum() []quorum.Verdict {
 	return verdicts
 }
 
-// isStale reports whether the status is too old for a disruptive call. A permit expires [awsapi.PermitTTL] after the probe, and
-// half of that time is reserved for the call itself.
+// isStale reports whether the status is too old to justify an AWS call that removes capacity. The authorization for such a call
+// expires [awsapi.PermitTTL] after the probe, and half of that time is reserved for the call itself.
 func (s Status) isStale() bool { return time.Since(s.probedAt) > awsapi.PermitTTL/2 }
 
 // findNode returns the node of a group, or the zero Node.

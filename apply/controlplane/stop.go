@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// SnapshotBeforeStop returns nil once every etcd cluster has a fresh, completed snapshot. Until then it starts the missing
+// SnapshotBeforeStop returns nil once every etcd cluster has a recent, completed EBS snapshot. Until then it starts the missing
 // ones, and returns a [*condition.WaitError].
 func (r *Run) SnapshotBeforeStop(ctx context.Context) error {
 	s, err := r.ObserveNow(ctx)

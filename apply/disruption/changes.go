@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// NeedsGate reports whether a change to an existing control-plane group must wait for its zone's turn and for the quorum gate.
-// Every such change must, except those that applyHarmless lists.
+// NeedsGate reports whether a change to an existing control-plane group must wait for its zone's turn and for the quorum gate,
+// the check that etcd keeps its quorum without the group's node. Every such change must, except those that applyHarmless lists.
 func NeedsGate(c diff.Change) bool {
 	want, wanted := c.Want.(topology.AutoScalingGroup)
 	have, exists := c.Have.(topology.AutoScalingGroup)
@@ -34,7 +34,7 @@ func applyHarmless(have, want topology.AutoScalingGroup) topology.AutoScalingGro
 	next.Tags = want.Tags
 	next.Metrics = want.Metrics
 	next.ProtectFromScaleIn = want.ProtectFromScaleIn
-	// Only new instances read boot files. A change that running instances need comes with a new template.
+	// Only new instances read the boot files in the state store. A change that running instances need comes with a new template.
 	next.BootFiles = want.BootFiles
 	next.BootFilesPending = want.BootFilesPending
 	next.KubernetesVersion = want.KubernetesVersion

@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/awsapi"
 )
 
-// An Issuer names the safety check that justifies a permit. internal/archtest lists the files that may use each issuer.
+// An Issuer names the safety check that justifies a permit, the authorization for one disruption: an AWS call that can remove
+// capacity. internal/archtest lists the files that may use each issuer.
 type Issuer string
 
 const (
@@ -26,7 +27,7 @@ const (
 	// the quorum of an etcd cluster with several members.
 	Restore Issuer = "restore"
 	// Recovery issues permits to roll a group back to its previous launch template version, or to act on an instance that EC2
-	// reports as dead. Neither affects a running instance, and both must work while the quorum gate is closed.
+	// reports as dead. Neither affects a running instance, and both must work while etcd cannot spare a node.
 	Recovery Issuer = "recovery"
 )
 
@@ -38,7 +39,7 @@ const (
 	Start Phase = iota
 	// Repair is a new disruption that a pause allows. It waits while the state store cannot be read.
 	Repair
-	// Finish brings a node that is already out of service to a safe point. It never waits.
+	// Finish continues a disruption that has begun, such as terminating a node that is already drained. It never waits.
 	Finish
 )
 
@@ -81,7 +82,7 @@ func asWait(err error) error {
 }
 
 // Issue checks the pause and returns a permit. observedAt is when the issuer observed the cluster, by the local clock;
-// the permit expires [awsapi.PermitTTL] later. Errors are those of [PauseCheck.Allow].
+// the permit expires [awsapi.PermitTTL] later. It returns a [*condition.WaitError] if a disruption in that phase must wait.
 func (check PauseCheck) Issue(ctx context.Context, issuedBy Issuer, phase Phase, observedAt time.Time) (*Permit, error) {
 	if err := check.Allow(ctx, phase); err != nil {
 		return nil, err

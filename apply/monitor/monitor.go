@@ -41,7 +41,8 @@ type Kubernetes interface {
 // Timeout bounds the requests for nodes, pods and addons. Listing the pods of a large cluster takes tens of seconds.
 const Timeout = time.Minute
 
-// A Monitor wraps the [validation.Tracker] of one reconcile, and stores its record. It is safe for concurrent use once
+// A Monitor wraps the [validation.Tracker] of one reconcile, which finds what has become unhealthy since the rollout began. It
+// stores the tracker's record, the state that the next reconcile continues from. It is safe for concurrent use once
 // [Monitor.Observe] has returned.
 type Monitor struct {
 	// Kubernetes is nil without access to the cluster's API. If it is set, Records is required.
@@ -65,7 +66,7 @@ type Monitor struct {
 }
 
 // Observe reads nodes, pods, addons and checks, and compares them with the stored record. Unless the monitor is read-only, it
-// saves the updated record, including a new baseline, before it returns.
+// saves the updated record, including the baseline (the failures that predate the rollout), before it returns.
 func (m *Monitor) Observe(ctx context.Context, in validation.Input) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
@@ -131,8 +132,8 @@ func (m *Monitor) saveRecord(ctx context.Context) {
 	}
 }
 
-// Suspend treats health as unknown because etcd rejects writes, and saves the restarted time limits; see
-// [validation.Tracker.Suspend].
+// Suspend treats health as unknown because etcd rejects writes, and restarts and saves the time limits for unhealthy nodes and
+// pods, so that the outage does not count against them.
 func (m *Monitor) Suspend(ctx context.Context) {
 	if m.tracker == nil {
 		return
@@ -151,8 +152,8 @@ func (m *Monitor) storeErrorCondition() condition.Condition {
 	return condition.Of(condition.StateUnreadable, "why", awsapi.Explain(m.err))
 }
 
-// MayReplace returns the zero condition if the replacement of an instance may start, and otherwise what it waits for; see
-// [validation.Tracker.MayReplace].
+// MayReplace returns the zero condition if the replacement of an instance may start, and otherwise what it waits for, such as a
+// pod that the rollout has broken. drains is false for an action that evicts no pod.
 func (m *Monitor) MayReplace(group topology.Ref, instance string, drains bool) condition.Condition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -190,7 +191,8 @@ func (m *Monitor) Update(ctx context.Context, method func(*validation.Tracker) c
 	return condition.WaitIdle(wait)
 }
 
-// Health returns the validation results that the repair rules need for a group.
+// Health returns what decides whether a group's rollout halts or rolls back: whether it has proven healthy, which problem has
+// outlasted its time limit, and which one has halted it.
 func (m *Monitor) Health(group topology.Ref) repair.Health {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -220,15 +222,16 @@ func (m *Monitor) ChangedAddons() []string {
 	return slices.Sorted(maps.Keys(m.tracker.Record.Addons))
 }
 
-// IsValidated reports whether an instance predates the rollout or has been validated since. It is true if there is no tracker.
+// IsValidated reports whether an instance predates the rollout or has been seen healthy several times in a row since. It is true
+// if there is no tracker.
 func (m *Monitor) IsValidated(instance string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.tracker == nil || m.tracker.IsValidated(instance)
 }
 
-// ExplainWait adds detail to a wait for the canary or for the group's disruption budget: it says what the group's new
-// instances still lack. Other waits are returned unchanged.
+// ExplainWait adds detail to a wait for the first new instance to become healthy, or for room within the group's maxUnavailable:
+// it says what the group's new instances still lack. Other waits are returned unchanged.
 func (m *Monitor) ExplainWait(group topology.Ref, wait condition.Condition) condition.Condition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -257,7 +260,8 @@ func (m *Monitor) WaitReasons() []condition.Condition {
 	return m.tracker.WaitReasons()
 }
 
-// IsTracking reports whether the cluster was compared with a record.
+// IsTracking reports whether [Monitor.Observe] has compared the cluster with the stored record, and that record could be read and
+// saved.
 func (m *Monitor) IsTracking() bool { return m.tracker != nil }
 
 // Summarize returns how the cluster compares with its baseline. The summary is zero unless [Monitor.IsTracking] is true.

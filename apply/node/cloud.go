@@ -18,7 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// cloud makes the AWS calls that remove capacity. Each needs a permit in its context.
+// cloud makes the AWS calls that remove capacity. The AWS clients reject each of them unless its context has a permit, the
+// authorization that a safety check issues.
 type cloud struct {
 	clients   awsapi.Clients
 	resources *resource.Client

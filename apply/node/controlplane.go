@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// ControlPlane returns the calls that take a control-plane node out of service and terminate it. The quorum gate issues their
-// permits.
+// ControlPlane returns the calls that take a control-plane node out of service and terminate it. The caller must authorize each
+// of them in its context, after checking that etcd keeps its quorum.
 func (r *Remover) ControlPlane() controlplane.Remover { return controlPlane{r} }
 
 // controlPlane implements [controlplane.Remover].

@@ -36,7 +36,7 @@ func (r *Remover) drainWorker(ctx context.Context, group topology.Ref, w worker)
 	if err != nil || len(progress.Terminating) == 0 {
 		return progress, err
 	}
-	// The error can be ignored: if the record is not saved, no further node is terminated or drained in this reconcile.
+	// The error can be ignored: if the rollout's state is not saved, no further node is terminated or drained in this reconcile.
 	_ = r.cfg.Health.Update(ctx, func(t *validation.Tracker) condition.Condition {
 		t.RecordEviction(w.ID)
 		return condition.Condition{}
@@ -52,8 +52,8 @@ func (r *Remover) drainNode(ctx context.Context, group topology.Ref, node kube.N
 	return r.flagOverdueDrain(group, node, progress), err
 }
 
-// flagOverdueDrain records the group as overdue if the drain has exceeded its time limit. It also sets progress.Overdue,
-// unless the drain will be forced later and so needs no operator.
+// flagOverdueDrain records the group as overdue if the drain has lasted longer than quorate.dev/ready-within. It also sets
+// progress.Overdue, unless the drain will be forced later and so needs no operator.
 func (r *Remover) flagOverdueDrain(group topology.Ref, node kube.Node, progress kube.Progress) kube.Progress {
 	if settings := r.cfg.Rolling[group]; !progress.IsDrained() && r.hasDrainedFor(node, settings.RecoveryLimit()) {
 		r.overdue.add(group.Name)

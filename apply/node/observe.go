@@ -23,7 +23,7 @@ type worker struct {
 	hasNode       bool // Kubernetes has a node for the instance
 	drainAdvanced bool // this reconcile has advanced the drain, and progress is the result
 	progress      kube.Progress
-	observedAt    time.Time // when its group was read; permits for the instance expire relative to this
+	observedAt    time.Time // when its group was read; AWS calls that remove it must follow within seconds
 	// balancers are the load balancers of its group, with their IDs. A detached instance has none.
 	balancers topology.Bindings
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Roll advances the replacement of a worker group's old instances. It removes surplus instances first, because they need no
-// replacements.
+// Roll advances the replacement of a worker group's old instances. If the plan also shrinks the group, it first removes the
+// surplus instances, which need no replacements.
 func (r *Remover) Roll(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
 	if len(r.cfg.Plan.Change(group.Ref()).Surplus()) > 0 {
 		return r.scaleDown(ctx, group)
@@ -150,8 +150,7 @@ func (r *Remover) drainGroup(ctx context.Context, group topology.AutoScalingGrou
 	return nil
 }
 
-// RollBack replaces the instances of a failed rollout. The group must already be pinned to its previous launch template
-// version again.
+// RollBack replaces the instances of a failed rollout. The group must already launch its previous launch template version again.
 func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup) (acted bool, err error) {
 	pinned, ok := topology.Find[topology.AutoScalingGroup](r.cfg.Have, group.Ref())
 	if !ok {
@@ -166,7 +165,7 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	}
 	for _, w := range workers {
 		if w.Old && w.Blocked && !w.Draining {
-			r.inUse.add(w.ID) // the plan does not list it as old, and it must stay set aside
+			r.inUse.add(w.ID) // the plan does not list it as old, and its drain must stay postponed
 		}
 	}
 	m := removal{Remover: r, group: group, workers: workers, decision: pace.Next(state), phase: disruption.Repair, spares: spares}
@@ -177,8 +176,8 @@ func (r *Remover) RollBack(ctx context.Context, group topology.AutoScalingGroup)
 	return m.run(ctx)
 }
 
-// findSpares returns the IDs of healthy workers that a rollout detached for its surge, and that can be attached again. It
-// returns at most one for each instance that is rolled back.
+// findSpares returns the IDs of healthy workers that a rollout detached so that their group would launch replacements (maxSurge),
+// and that can be attached again. It returns at most one for each instance that is rolled back.
 func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) {
 	for _, h := range topology.Of[topology.LifecycleHook](r.cfg.Have) {
 		if h.Group == group.Ref() && h.Transition == topology.Launching {
@@ -198,8 +197,8 @@ func (r *Remover) findSpares(group topology.AutoScalingGroup) (spares []string) 
 }
 
 // ReplaceUnjoined terminates a worker that never joined the cluster. It first checks again that the worker is not ready,
-// because the decision is as old as the plan. A node that was briefly ready may have pods, so it is drained. record is called
-// before anything is changed.
+// because the decision is as old as the plan. A node that was briefly ready may have pods, so it is drained. record, which stores
+// the termination for later reconciles, is called before anything is changed.
 func (r *Remover) ReplaceUnjoined(ctx context.Context, group topology.AutoScalingGroup, instance string, record func(context.Context) error) error {
 	_, workers, err := r.observeWorkers(ctx, group, r.IsOld, nil)
 	if err != nil {

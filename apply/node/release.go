@@ -19,8 +19,8 @@ import (
 // instances.
 const launchProcess = "Launch"
 
-// suspendLaunches suspends the group's Launch process. It writes [topology.TagSuspended] first, so that the suspension is
-// never forgotten. It does nothing if launches are already suspended, so it never takes over a user's suspension.
+// suspendLaunches suspends the group's Launch process. It tags the group first, so that a later reconcile knows to resume the
+// process. It does nothing if launches are already suspended, so it never takes over a user's suspension.
 func (r *Remover) suspendLaunches(ctx context.Context, live asgtypes.AutoScalingGroup) error {
 	if !r.cfg.AppliesPlan || resource.GroupOf(live).Suspended {
 		return nil
@@ -58,8 +58,8 @@ func (r *Remover) resumeLaunches(ctx context.Context, group string) error {
 }
 
 // ReleaseNodes uncordons, registers and untaints the nodes that this reconcile is not removing. It is called after the last
-// step. stalled means that no rollout will continue soon, as after a halt. Control-plane nodes for which busy returns true are
-// skipped.
+// step. stalled means that no rollout will continue soon, for example because one has failed. Control-plane nodes for which busy
+// returns true are skipped.
 func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topology.Instance) bool) (errs error) {
 	nodes, _ := r.cfg.Health.Nodes()
 	untainted := 0
@@ -85,7 +85,7 @@ func (r *Remover) ReleaseNodes(ctx context.Context, stalled bool, busy func(topo
 // node.
 func (r *Remover) shouldKeepTaint(m topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
-	case r.tainted.has(m.ID), r.isStale(m): // a pod might never start on a stale node
+	case r.tainted.has(m.ID), r.isStale(m): // a pod might never start on a node from before an etcd restore
 		return true
 	case !removedSoon, !node.HasTaint(), r.overdue.has(cmp.Or(m.Group, m.Detached).Name):
 		return false
@@ -93,7 +93,8 @@ func (r *Remover) shouldKeepTaint(m topology.Instance, node kube.Node, removedSo
 	return !node.Surplus || r.scaleDownActive.Load()
 }
 
-// hasAbandonedDrain reports whether a node is marked as draining or set aside, although no removal is working on it any more.
+// hasAbandonedDrain reports whether a node is marked as draining or as having a postponed drain, although no removal is working
+// on it any more.
 func (r *Remover) hasAbandonedDrain(m topology.Instance, node kube.Node, removedSoon bool) bool {
 	switch {
 	case r.inUse.has(m.ID):

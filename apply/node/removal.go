@@ -27,8 +27,9 @@ type removal struct {
 	workers  []worker
 	decision pace.Decision
 
-	// The next three fields apply, in this order, to a worker whose drain has not started. admit returns nil or a wait. phase
-	// determines whether a pause blocks the action. beforeDrain is called just before the drain starts.
+	// The next three fields apply, in this order, to a worker whose drain has not started. admit returns nil if the action may
+	// start, and otherwise a wait. phase determines whether a pause blocks the action. beforeDrain is called just before the
+	// drain starts.
 	admit       func(w worker, verb pace.Verb) error
 	phase       disruption.Phase
 	beforeDrain func(w worker) error
@@ -38,8 +39,8 @@ type removal struct {
 	waits []condition.Condition
 }
 
-// admitInBatches configures the removal to admit Ready nodes as one batch, once the pods of the previous batch run again and
-// gate returns nil. Nodes that are not Ready are always admitted, because they run nothing that could be lost.
+// admitInBatches configures the removal to start draining its Ready nodes together, as one batch, once the pods of the previous
+// batch run again and gate returns nil. Nodes that are not Ready never wait, because they run nothing that could be lost.
 func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 	admitBatch := sync.OnceValue(func() error {
 		if err := m.cfg.Health.Update(ctx, (*validation.Tracker).AwaitLastBatch); err != nil {
@@ -64,7 +65,8 @@ func (m *removal) admitInBatches(ctx context.Context, gate func() error) {
 	}
 }
 
-// run performs the actions of the decision. It returns a [*condition.WaitError] for the work that remains.
+// run detaches, drains or terminates the workers that m.decision names, each if it may start now. It returns a
+// [*condition.WaitError] for the work that remains.
 func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	for _, action := range m.decision.Actions {
 		w := m.workers[slices.IndexFunc(m.workers, func(w worker) bool { return w.ID == action.Instance })]
@@ -95,8 +97,8 @@ func (m *removal) run(ctx context.Context) (acted bool, err error) {
 	return acted, condition.Wait(condition.Join(m.waits))
 }
 
-// admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a stuck
-// drain is set aside instead of continued.
+// admitAction returns the action that may be taken on the worker now, or a [*condition.WaitError]. During a pause, a blocked or
+// overdue drain is postponed, which returns the node to service.
 func (m *removal) admitAction(ctx context.Context, w worker, verb pace.Verb) (pace.Verb, error) {
 	switch paused := m.cfg.Paused.Code != ""; {
 	case paused && w.Draining && m.isStuck(ctx, w):
@@ -165,8 +167,8 @@ func (m *removal) runAction(ctx context.Context, w worker, verb pace.Verb) (reas
 	return reason, m.aws.terminateInGroup(ctx, w.ID, false)
 }
 
-// terminateSurplus terminates a drained surplus worker, and lowers the group's desired capacity. It keeps the node until its
-// pods run elsewhere, so that they can return to it if they never do.
+// terminateSurplus terminates a drained worker that gets no replacement, and lowers the group's desired capacity. It keeps the
+// node until its pods run elsewhere, so that they can return to it if they never do.
 func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Condition, error) {
 	if wait, waits := errors.AsType[*condition.WaitError](m.awaitEvictedPods(ctx, w)); waits {
 		return wait.Reason, nil
@@ -190,8 +192,8 @@ func (m *removal) terminateSurplus(ctx context.Context, w worker) (condition.Con
 	return reason, m.aws.terminateInGroup(ctx, w.ID, true)
 }
 
-// swapForSpare attaches a spare, which raises the desired capacity, and terminates the worker, which lowers it again. After a
-// crash in between, the group has one instance too many, and the next plan scales it down.
+// swapForSpare attaches a detached instance from m.spares, which raises the desired capacity, and terminates the worker, which
+// lowers it again. After a crash in between, the group has one instance too many, and the next plan scales it down.
 func (m *removal) swapForSpare(ctx context.Context, w worker) error {
 	spare := m.spares[0]
 	m.spares = m.spares[1:]

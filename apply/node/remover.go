@@ -59,16 +59,18 @@ type Config struct {
 	CheckPause disruption.PauseCheck
 	Now        func() time.Time
 
-	// Have, Instances and Marks are as observed when the plan was made.
+	// Have (the resources in AWS), Instances and Marks (the tags that record work on each group) are as observed when the plan
+	// was made.
 	Have      topology.Topology
 	Instances []topology.Instance
 	Marks     map[topology.Ref]topology.Tags
-	// RestoredAt is when etcd was last restored; see [kube.Node.Stale].
+	// RestoredAt is when etcd was last restored. The kubelet of an older worker may neither start nor stop pods.
 	RestoredAt time.Time
 	// Plan says which instances to remove. Rolling has the rolling update settings of each group.
 	Plan    diff.Plan
 	Rolling map[topology.Ref]topology.RollingUpdate
-	// AppliesPlan is false if only work in flight may continue. Paused is then the reason, if there is a plan.
+	// AppliesPlan is false if only repairs and removals that have already begun may continue. Paused is then the reason, if there
+	// is a plan.
 	AppliesPlan bool
 	Paused      condition.Condition
 }
@@ -112,20 +114,23 @@ func (r *Remover) IsOld(m topology.Instance) bool {
 	return plan.ReplacesMembersOf(m.Group) || slices.ContainsFunc(plan.Changes, func(c diff.Change) bool { return diff.ContainsInstance(c.Old, m) })
 }
 
-// withRemovalReason returns the node with Stale and Surplus set. They come from the plan, not from Kubernetes.
+// withRemovalReason returns the node with Stale (it predates an etcd restore) and Surplus (it gets no replacement) set. They come
+// from the restore and the plan, not from Kubernetes.
 func (r *Remover) withRemovalReason(node kube.Node, m topology.Instance) kube.Node {
 	node.Stale = r.isStale(m)
 	node.Surplus = diff.ContainsInstance(r.cfg.Plan.Change(cmp.Or(m.Group, m.Detached)).Surplus(), m)
 	return node
 }
 
-// isStale reports whether the instance is a worker that was launched before the last etcd restore; see [kube.Node.Stale].
+// isStale reports whether the instance is a worker that was launched before the last etcd restore. Its kubelet may report Ready,
+// but neither start nor stop pods.
 func (r *Remover) isStale(m topology.Instance) bool {
 	return m.Role == topology.Worker && !m.Launched.IsZero() && m.Launched.Before(r.cfg.RestoredAt)
 }
 
-// WithPermits returns a context that issues permits for calls on a group without etcd members. The caller must stay within the
-// group's rolling update settings. observedAt returns the time of the observation that justifies the call.
+// WithPermits returns a context that authorizes AWS calls which remove capacity from a group without etcd members, unless a pause
+// blocks that phase. The caller must stay within the group's rolling update settings. observedAt returns the time of the
+// observation that justifies the call.
 func (r *Remover) WithPermits(ctx context.Context, phase disruption.Phase, observedAt func() time.Time) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return r.cfg.CheckPause.Issue(ctx, disruption.WorkerBudget, phase, observedAt())

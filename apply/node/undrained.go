@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Undrained removes instances without draining them. The caller must put a permit issuer in the context.
+// Undrained removes instances without draining them. The caller must authorize the AWS calls in the context, with
+// disruption.WithPermits.
 type Undrained struct{ r *Remover }
 
 // WithoutDrain returns the removal calls for an operation that has drained its instances in its own way, or cannot drain them.

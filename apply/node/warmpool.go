@@ -24,7 +24,7 @@ func (r *Remover) renewWarmPool(ctx context.Context, group topology.AutoScalingG
 	if err != nil {
 		return nil, err
 	}
-	observedAt := time.Now() // shared by all permits: the list ages, and AWS may put an instance into service meanwhile
+	observedAt := time.Now() // all terminations must follow within seconds: AWS may put an instance into service
 	ctx = r.WithPermits(ctx, disruption.Start, func() time.Time { return observedAt })
 	for _, m := range old {
 		if !slices.Contains(inPool, m.ID) {

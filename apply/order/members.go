@@ -9,7 +9,7 @@ import (
 )
 
 // orderMemberReplacements orders the replacement of etcd volumes, one node at a time, in the same node order as a rollout. These
-// steps precede all rollouts, because a node in a failed zone keeps the quorum gate closed for all other nodes.
+// steps precede all rollouts, because a node in a failed zone blocks the replacement of all other control-plane nodes.
 func orderMemberReplacements(volumes []diff.Change, earlier []Step, status Status) []Step {
 	slices.SortStableFunc(volumes, func(a, b diff.Change) int {
 		groupA := a.Member.From
@@ -38,7 +38,8 @@ func isSuccessor(group topology.Ref, changes []diff.Change) bool {
 	return slices.ContainsFunc(changes, func(c diff.Change) bool { return c.Member != nil && c.Member.To.Ref() == group })
 }
 
-// splitBySuccessor separates the attached resources that depend on one of the successor groups from all others.
+// splitBySuccessor separates the attached resources that depend on one of the successors, the new groups that take over etcd
+// members, from all others.
 func splitBySuccessor(attached, successors []diff.Change) (others, onSuccessors []diff.Change) {
 	for _, c := range attached {
 		if slices.ContainsFunc(successors, func(group diff.Change) bool { return dependsOn(c.Want, group.Ref) }) {

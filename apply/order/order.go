@@ -5,7 +5,7 @@
 //   - A resource is created before the resources that refer to it.
 //   - Auto Scaling groups come after the infrastructure that they need. Resources attached to a group come after the group, and
 //     before any instance is replaced.
-//   - Control-plane zones are rolled one at a time, so a reviewer sees on the pull request the order that the quorum gate
+//   - Control-plane zones are rolled one at a time, so a reviewer sees on the pull request the order that the quorum check
 //     enforces at run time. Worker groups follow, one at a time unless the cluster allows more, together with the files from
 //     which Karpenter launches nodes.
 //   - Added worker capacity and empty groups do not wait for the control plane; see [Step.Early].
@@ -46,13 +46,13 @@ type Step struct {
 	Prerequisites []topology.Ref
 }
 
-// NeedsStatus reports whether the change is applied to one control-plane node at a time, so that its position depends on
-// [Status].
+// NeedsStatus reports whether the change is applied to one control-plane node at a time, so that its position depends on the
+// health and etcd leadership of those nodes.
 func NeedsStatus(c diff.Change) bool { return disruption.NeedsGate(c) || c.Member != nil }
 
-// Steps orders the changes of a plan, so that each step comes after all steps that it waits for. Forbidden changes are omitted,
-// and the order of plan.Changes does not matter. status decides which control-plane instance goes first. If it is empty, the
-// instances are ordered by zone.
+// Steps orders the changes of a plan, so that each step comes after all steps that it waits for. Changes that the planner has
+// refused are omitted, and the order of plan.Changes does not matter. status decides which control-plane instance goes first. If
+// it is empty, the instances are ordered by zone.
 func Steps(plan diff.Plan, status Status) []Step {
 	changes := slices.DeleteFunc(slices.Clone(plan.Changes), func(c diff.Change) bool { return c.Effect == diff.Forbid })
 	slices.SortFunc(changes, func(a, b diff.Change) int { return topology.CompareRefs(sortKey(a.Ref), sortKey(b.Ref)) })
@@ -107,7 +107,7 @@ type phases struct {
 	successors         []diff.Change // new groups that take over the members of those volumes
 	onSuccessors       []diff.Change // resources attached to the successor groups
 	trafficMoves       []diff.Change // DNS records and listeners that get a new target
-	rollouts           []diff.Change // changes that replace instances or need the quorum gate
+	rollouts           []diff.Change // changes that replace instances or need a quorum check
 	launchHooks        []diff.Change // launch hooks, which only the new instances complete
 	healthChecks       []diff.Change // health checks that old instances may fail
 	revocations        []diff.Change // CIDRs that lose access
@@ -128,7 +128,7 @@ func groupByPhase(changes []diff.Change) phases {
 		case movesDNSToLoadBalancer(c, replacesClassic) || forwardsToUnattachedTargetGroup(c, changes):
 			phase = &byPhase.trafficMoves
 		case isLaunchHook(c) && isDeletedWithGroup(c, changes):
-			phase = &byPhase.removals // the deletion waits for the group's successors, so they must not wait for the deletion
+			phase = &byPhase.removals // the deletion waits for the new groups, so they must not wait for the deletion
 		case isLaunchHook(c) && c.Effect == diff.Delete:
 			phase = &byPhase.launchHookRemovals
 		case isLaunchHook(c):
@@ -169,8 +169,8 @@ func orderTrafficMoves(moves []diff.Change, earlier []Step) []Step {
 	return steps
 }
 
-// orderRevocations puts each revocation after the security group rules that are added, so that an address which is still allowed
-// never loses access.
+// orderRevocations puts each change that revokes a CIDR's access after the security group rules that are added, so that an
+// address which is still allowed never loses access.
 func orderRevocations(revocations []diff.Change, earlier []Step) (steps []Step) {
 	var added []topology.Ref
 	for _, s := range earlier {
@@ -249,7 +249,7 @@ func isLaunchHook(c diff.Change) bool {
 
 // addsHealthCheckPath reports whether a target group changes from checking only a port to checking an HTTP path. kops 1.36 does
 // this for kops-controller, which has no such path in 1.35. If it were applied before the rollout, every old node would be
-// unhealthy, and the quorum gate would not allow any to be replaced.
+// unhealthy, and the quorum check would not allow any to be replaced.
 func addsHealthCheckPath(c diff.Change) bool {
 	want, _ := c.Want.(topology.TargetGroup)
 	have, _ := c.Have.(topology.TargetGroup)

@@ -19,7 +19,7 @@ type Node struct {
 	Unhealthy string
 	// Leaving is true if the instance has already been taken out of service to be replaced.
 	Leaving bool
-	// RolloutInProgress is true from the start of a group's rollout until its new instances have been validated.
+	// RolloutInProgress is true from the start of a group's rollout until its new instances have proven healthy.
 	RolloutInProgress bool
 	// LedEtcdClusters lists the etcd clusters whose leader runs on the node, sorted.
 	LedEtcdClusters []string
@@ -115,7 +115,8 @@ func limitParallelism(steps []Step, lanes int) []Step {
 	return steps
 }
 
-// orderControlPlane orders the control-plane groups by rollout rank and then by zone, and makes each wait for the previous one.
+// orderControlPlane orders the control-plane groups by state (unhealthy first, etcd leaders last) and then by zone, and makes
+// each wait for the previous one.
 func orderControlPlane(groups []diff.Change, earlier []Step, status Status) []Step {
 	slices.SortStableFunc(groups, func(a, b diff.Change) int {
 		return cmp.Or(cmp.Compare(status[a.Ref].rolloutRank(), status[b.Ref].rolloutRank()), strings.Compare(zoneOf(a), zoneOf(b)))

@@ -22,7 +22,7 @@ type Instance struct {
 	Detached bool
 	// Draining is true while the node's pods are being evicted.
 	Draining bool
-	// Blocked is true if some of the node's pods cannot be evicted. It stays true while the instance is set aside.
+	// Blocked is true if some of the node's pods cannot be evicted. It stays true while its drain is postponed.
 	Blocked bool
 	// Leaving is true once the instance has been told to terminate.
 	Leaving bool
@@ -184,9 +184,9 @@ func (s groupState) freeSlots() int {
 	return max(0, s.available-(s.Desired-s.maxUnavailable))
 }
 
-// continueDrains returns an action for each instance that is already draining. A blocked instance is set aside while there are
-// others to replace, but only if it is ready. One that is not ready frees no slot, so it would be drained again at once, and its
-// drain would never time out. With SurgeOnly, every draining instance is set aside.
+// continueDrains returns an action for each instance that is already draining. The drain of a blocked instance is postponed while
+// there are others to replace, but only if it is ready. One that is not ready adds no capacity, so it would be drained again at
+// once, and its drain would never time out. With SurgeOnly (drainAndTerminate: false), every drain is postponed.
 func (s groupState) continueDrains() []Action {
 	var actions []Action
 	othersWaiting := slices.ContainsFunc(s.old, func(inst Instance) bool { return !inst.Blocked && !inst.Draining })
@@ -216,8 +216,8 @@ func (s groupState) detachForSurge(n int, started []Action) []Action {
 	return actions
 }
 
-// startReplacements starts replacing up to limit old instances. Each ready instance uses one of the slots. An instance that is
-// not ready needs no slot.
+// startReplacements starts replacing up to limit old instances. slots is how many instances may become unavailable, and each
+// ready instance uses one. An instance that is not ready needs no slot.
 func (s groupState) startReplacements(slots, limit int) []Action {
 	var actions []Action
 	for _, inst := range s.old {

@@ -1,7 +1,8 @@
 package pace
 
 // Retire returns the next actions for removing a group's old instances without replacing them. Up to maxSurge plus
-// maxUnavailable instances, and at least one, are drained and terminated at a time. With SurgeOnly it only waits.
+// maxUnavailable instances, and at least one, are drained and terminated at a time. With SurgeOnly (drainAndTerminate: false) it
+// only waits.
 func Retire(g Group) Decision {
 	s := newGroupState(g)
 	if g.Settings.SurgeOnly {

@@ -17,8 +17,8 @@ import (
 // "Subnet CIDR blocks").
 const reservedAddresses = 5
 
-// checkAddresses checks that the subnets have enough free IP addresses for the new NAT gateways, load balancers and instances.
-// It makes no API call, because discovery has already read the number of free addresses.
+// checkAddresses checks that the subnets have enough free IP addresses for the new NAT gateways, load balancers and instances. It
+// makes no API call, because in.Have already has the number of free addresses.
 func checkAddresses(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
 	needs := map[topology.Ref]addressDemand{}
 	add := func(subnet topology.Ref, n int, user string) {

@@ -11,7 +11,7 @@ import (
 )
 
 // checkImages checks that each changed launch template has an image that exists, fits the root volume, and matches the
-// architecture of the instance types. It makes no API call, because discovery has already described the images.
+// architecture of the instance types. It makes no API call, because in.Have already describes the images.
 func checkImages(_ context.Context, _ awsapi.Clients, in Input, f *Findings) error {
 	changed := map[topology.Ref]bool{}
 	for _, c := range changesOf[topology.LaunchTemplate](in) {

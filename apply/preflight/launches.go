@@ -124,8 +124,8 @@ func isReportedByOtherCheck(err error) bool {
 	return typeNotOffered || code == "InvalidGroup.NotFound" || code == "InsufficientFreeAddressesInSubnet"
 }
 
-// isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that discovery
-// has found.
+// isPropagationDelay reports whether the error is due to eventual consistency: EC2 does not yet know a resource that Quorate has
+// already found in AWS.
 func isPropagationDelay(err error) bool {
 	return awsapi.IsIAMPropagating(err) || slices.Contains([]string{"InvalidSubnetID.NotFound", "InvalidKeyPair.NotFound"}, awsapi.Code(err))
 }

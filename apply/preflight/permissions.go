@@ -182,11 +182,11 @@ func (p permit) requiredActions(c Change) []string {
 }
 
 // A simulation is one request to IAM's policy simulator, with its results. It has the actions of all changes to one kind, and
-// tests them on the resource of the first such change.
+// tests them on the ARN of the first such change.
 type simulation struct {
 	ref       topology.Ref      // the first change, on which problems are reported
 	resource  topology.Resource // supplies the ID and tags for the request
-	arnSuffix string            // see permit.arnSuffix
+	arnSuffix string            // the resource's ARN in the short form SERVICE:NAME
 	actions   map[string]int    // how many changes need each action
 	hasDenial bool              // IAM did not allow at least one action
 	// deniedBySCP and missingContext are actions that the simulator did not allow, but that may still succeed: it cannot
@@ -194,8 +194,8 @@ type simulation struct {
 	deniedBySCP, missingContext []string
 }
 
-// simulations holds one simulation for each resource kind. Targets that are not topology kinds have ad hoc keys, such as
-// "instance". Instances are simulated with the tags of their group.
+// simulations holds one simulation for each resource kind. Targets that are not among the resources of a plan have ad hoc keys,
+// such as "instance". Instances are simulated with the tags of their group.
 type simulations map[topology.Kind]*simulation
 
 // addActions adds actions to the simulation for kind. If there is none yet, it creates one for the given resource.
@@ -253,7 +253,7 @@ func (s simulations) addIndirectActions(in Input, c Change) {
 	setsProfileRole := kind == topology.KindInstanceProfile && c.touches("role")
 	setsGroupTemplate := kind == topology.KindAutoScalingGroup && c.touches("template")
 	if setsProfileRole || setsGroupTemplate {
-		// A shared role is skipped: its ARN may have a path, which is not known here.
+		// A role that the cluster does not own is skipped: its ARN may have a path, which is not known here.
 		if role := in.findReferenced(c.Want, topology.KindIAMRole); role != nil && topology.OwnershipOf(role) == topology.Owned {
 			s.addActions("passed role", c, role, permits[topology.KindIAMRole].arnSuffix(role), "iam:PassRole")
 		}

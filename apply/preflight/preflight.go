@@ -46,7 +46,7 @@ type Input struct {
 // A Finding is a problem that an author or operator must fix before the plan can be applied.
 type Finding = actual.UnmetPrerequisite
 
-// Findings are the results of a preflight.
+// Findings are the results of checking a plan before it is applied.
 type Findings struct {
 	// Problems are sorted by resource. A resource can have several.
 	Problems []Finding
@@ -86,7 +86,7 @@ var checks = []check{
 }
 
 // Check runs all checks concurrently. It makes no API call for a plan without changes. A check that cannot query AWS yields a
-// warning, never a problem. Check returns an error only if ctx is done. The clients need no guard against disruptive calls.
+// warning, never a problem. Check returns an error only if ctx is done. It changes nothing in AWS.
 func Check(ctx context.Context, c awsapi.Clients, in Input) (Findings, error) {
 	if len(in.Changes) == 0 {
 		return Findings{}, nil

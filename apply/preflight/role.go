@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and roll its groups,
-// regardless of the current plan. It ignores in.Changes, and resources with a lifecycle override. It returns an error if IAM
-// could not be queried.
+// CheckRole asks IAM whether the caller may create and delete every resource that the cluster owns, and replace the instances of
+// its groups, regardless of the current plan. It ignores in.Changes, and resources with a lifecycle override. It returns an error
+// if IAM could not be queried.
 func CheckRole(ctx context.Context, c awsapi.Clients, in Input, overrides topology.LifecycleOverrides) (Findings, error) {
 	in.Changes = nil
 	for ref, want := range in.Want.All() {

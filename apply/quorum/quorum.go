@@ -42,7 +42,7 @@ type Member struct {
 	Learner bool // receives the log but does not vote yet
 }
 
-// Cluster is one etcd cluster: all its members, and the zones where work is in progress.
+// Cluster is one etcd cluster: all its members, and the zones whose control-plane node has not recovered yet.
 type Cluster struct {
 	Name       string // as in the manifest: "main", "events"
 	Members    []Member

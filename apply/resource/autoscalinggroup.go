@@ -16,13 +16,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// GroupBusy is the reason to wait while Auto Scaling refuses a change of a group.
+// GroupBusy is the status that Quorate shows while it waits because Auto Scaling refuses a change of a group.
 var GroupBusy = BusyWith("the group's last change")
 
 var groupNotVisible = NotVisibleYet("the new group")
 
-// autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. Updates never change the pinned
-// launch template version or replace instances, because both need the quorum gate.
+// autoScalingGroups returns the handler for Auto Scaling groups. A group's ID is its name. A group is pinned to a launch template
+// version: it names that version by number. Updates never change the version or replace instances, because Quorate must first
+// check that etcd would keep quorum.
 func (e env) autoScalingGroups() kindHandler {
 	g := newGroups(e)
 	return newKindHandler(handler[topology.AutoScalingGroup]{
@@ -118,8 +119,8 @@ func isImageMissing(err error) bool {
 	return awsapi.Code(err) == "ValidationError" && (strings.Contains(text, "image id") || strings.Contains(text, "ami id"))
 }
 
-// adopt handles a name conflict, and never returns an ID. If the cluster owns the existing group, it returns a wait error,
-// because AWS may still be deleting that group. Otherwise the name conflict is an error.
+// adopt is called when a group with the desired name already exists, and never returns an ID. If the cluster owns the existing
+// group, it returns a wait error, because AWS may still be deleting that group. Otherwise the name conflict is an error.
 func (g Groups) adopt(ctx context.Context, t task[topology.AutoScalingGroup], conflict error) (string, error) {
 	found, err := g.Describe(ctx, t.want)
 	if err != nil {
@@ -188,8 +189,8 @@ func (g Groups) updateSettings(ctx context.Context, t task[topology.AutoScalingG
 
 // setTargetGroups attaches the new target groups before it detaches the old ones, so that the instances stay reachable.
 //
-// The groups to detach are compared by ID, not by reference. If AWS failed to list one of the cluster's target groups, it was
-// observed as an external one under another reference, and may in fact be the desired one.
+// The target groups to detach are compared by ARN, not by Quorate's name for them. If AWS failed to list one of the cluster's
+// target groups, Quorate took it for an external one under another name, and it may in fact be the desired one.
 func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
 	if attach := t.idsOf(difference(t.want.TargetGroups, t.have.TargetGroups)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancerTargetGroups(ctx, &autoscaling.AttachLoadBalancerTargetGroupsInput{AutoScalingGroupName: &t.id, TargetGroupARNs: attach})
@@ -200,8 +201,8 @@ func (g Groups) setTargetGroups(ctx context.Context, t task[topology.AutoScaling
 	return err
 }
 
-// setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only external ones. The
-// cluster's own is detached when it is deleted.
+// setClassicELBs attaches the new Classic load balancers before it detaches the old ones. It detaches only those that the cluster
+// does not own. The cluster's own stays attached until Quorate deletes it.
 func (g Groups) setClassicELBs(ctx context.Context, t task[topology.AutoScalingGroup]) (err error) {
 	if attach := t.idsOf(difference(t.want.ClassicLoadBalancers, t.have.ClassicLoadBalancers)); len(attach) > 0 {
 		_, err = g.api.AttachLoadBalancers(ctx, &autoscaling.AttachLoadBalancersInput{AutoScalingGroupName: &t.id, LoadBalancerNames: attach})

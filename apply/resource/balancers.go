@@ -25,7 +25,8 @@ type Balancers struct {
 // BalancerBusy is the reason to wait while a load balancer refuses to register or deregister an instance.
 var BalancerBusy = BusyWith("the load balancer, or does not know the instance yet")
 
-// WithBindings returns a copy that resolves references with ids, for load balancers that are not the cluster's own.
+// WithBindings returns a copy that takes the AWS IDs of load balancers from ids. It is for load balancers that are not the
+// cluster's own.
 func (b Balancers) WithBindings(ids topology.Bindings) Balancers {
 	b.ids = func() topology.Bindings { return ids }
 	return b

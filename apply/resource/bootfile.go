@@ -12,11 +12,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A group's boot files belong to the launch template version that the group is pinned to. If the hash of nodeupconfig.yaml
-// differs from the one in its user data, an instance does not boot, and retries every 30 seconds.
+// Boot files are the state store files that a group's instances read at boot. They belong to the launch template version that the
+// group is pinned to, that is, names by number. If the hash of nodeupconfig.yaml differs from the one in its user data, an
+// instance does not boot, and retries every 30 seconds.
 //
-// The boot files of a version are therefore archived before a group is pinned to it. If a rollout was interrupted or rolled
-// back, a group may have the files of another version. The next reconcile then restores the right ones from the archive.
+// Quorate therefore archives (copies to another S3 folder) the boot files of a version before it pins a group to it. If a rollout
+// was interrupted or rolled back, a group may have the files of another version. The next reconcile then restores the right ones
+// from the archive.
 
 // BootFiles writes the files in the state store that instances boot from, and archives them per launch template version.
 type BootFiles struct {

@@ -54,7 +54,8 @@ func (l classicELBs) create(ctx context.Context, t task[topology.ClassicELB]) (s
 	return t.want.AWSName, err
 }
 
-// adopt returns the name of the existing load balancer if the cluster owns it.
+// adopt is called when the desired name is taken. It returns the name if the existing load balancer has the cluster's ownership
+// tag, and an error otherwise.
 func (l classicELBs) adopt(ctx context.Context, t task[topology.ClassicELB], conflict error) (string, error) {
 	out, err := l.clients.ClassicELB.DescribeTags(ctx, &classicelb.DescribeTagsInput{LoadBalancerNames: []string{t.want.AWSName}})
 	if err != nil {

@@ -19,15 +19,16 @@ type Config struct {
 	// Commit is the Git commit being applied. It is part of the client tokens that make create calls idempotent.
 	Commit string
 	Now    func() time.Time
-	// Keys generates the state store secrets that Plan creates. If it is nil, creating a new secret fails.
+	// Keys generates the content of the new kops keysets and secrets that the Plan field lists. If it is nil, creating a new
+	// secret fails.
 	Keys Keys
 	Plan diff.Plan
 	// Bindings are the AWS IDs of the observed resources.
 	Bindings topology.Bindings
-	// Created lists the recent creations that AWS does not show yet.
+	// Created lists the resources that earlier reconciles asked AWS to create, and that AWS does not show yet.
 	Created creation.Log
-	// SaveCreated merges changes into the stored creation log. It is not called concurrently. If it is nil, creations are not
-	// persisted.
+	// SaveCreated merges changes into the state store's list of recent create requests, from which later reconciles get Created.
+	// The Client never calls it concurrently. If it is nil, the requests are not stored.
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 }
 
@@ -83,8 +84,8 @@ func (c *Client) recordIDs(newIDs topology.Bindings, err error) error {
 	return err
 }
 
-// Update applies the changed fields to an existing resource. It does not pin a group to a new launch template version; see
-// [BootFiles.Pin].
+// Update applies the changed fields to an existing resource. It never switches an Auto Scaling group to a new launch template
+// version; [BootFiles.Pin] does that.
 func (c *Client) Update(ctx context.Context, change diff.Change) error {
 	return c.recordIDs(c.handlers[change.Ref.Kind].update(ctx, change, c.IDs()))
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Create creates a resource. For an Auto Scaling group it writes the boot files first.
+// Create creates a resource. For an Auto Scaling group it first writes the state store files that the instances read at boot. It
+// notes the request in the creation log, a list of recent create requests in the state store, so that a later reconcile does not
+// create a duplicate.
 //
 // It returns a wait error if an earlier reconcile created the resource and AWS does not show it yet. A resource with a unique
 // name is requested again in that case: AWS rejects a duplicate, and a user may have deleted the original.
@@ -62,7 +64,7 @@ func NotVisibleUntil(ref topology.Ref, e creation.Entry) condition.Condition {
 
 // creationTracker collects the changes that one reconcile makes to the cluster's [creation.Log].
 type creationTracker struct {
-	// saving is a semaphore of capacity one. It serializes the writes, so that concurrent steps do not conflict.
+	// saving is a semaphore of capacity one. It serializes the writes, so that concurrent creations do not conflict.
 	saving chan struct{}
 
 	mu sync.Mutex
@@ -124,7 +126,7 @@ func (c *Client) saveCreations(ctx context.Context) error {
 	if len(changes) == 0 || c.saveCreated == nil {
 		return nil
 	}
-	// Use a separate collector, so that these requests are not attributed to the step that happens to send them.
+	// Record these S3 requests apart, so that they are not reported as part of the resource change that happens to send them.
 	if err := c.saveCreated(awsapi.WithRequests(ctx, new(awsapi.Requests)), changes); err != nil {
 		return err
 	}
@@ -137,8 +139,8 @@ func (c *Client) saveCreations(ctx context.Context) error {
 	return nil
 }
 
-// FinishCreations saves the IDs of the new resources, and withdraws entries that were logged in advance but never requested.
-// Call it after the last step.
+// FinishCreations saves the IDs of the new resources, and withdraws entries that were logged in advance but never requested. Call
+// it after the last change of the plan.
 func (c *Client) FinishCreations(ctx context.Context) {
 	for ref := range c.creations.preLogged {
 		c.creations.set(ref, c.created[ref])
@@ -151,7 +153,8 @@ func (c *Client) FinishCreations(ctx context.Context) {
 // saveTimeout limits the final write of the creation log, which runs even while the service shuts down.
 const saveTimeout = 10 * time.Second
 
-// CreateVolume creates an etcd volume outside a plan. The client token is derived from seed instead of the commit.
+// CreateVolume creates an etcd volume that is in no plan, as an etcd restore does. EC2's idempotency token is derived from seed
+// instead of the Git commit, so it stays the same if a later commit resumes the restore.
 func (c *Client) CreateVolume(ctx context.Context, v topology.Volume, seed string) error {
 	e := c.env
 	e.commit = seed

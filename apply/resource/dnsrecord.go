@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// dnsRecords returns the handler for Route 53 records. A record's ID is "<zone ID>/<reference name>".
+// dnsRecords returns the handler for Route 53 records. A record's ID is "<zone ID>/<Quorate's name for the record>".
 //
 // Route 53 allows five calls per second per account. There is no rate limiting here, because a cluster has only a few records
 // and the SDK retries with backoff.
@@ -37,8 +37,9 @@ func (e env) dnsRecords() kindHandler {
 
 type dnsRecords struct{ env }
 
-// adopt accepts an existing record if it has the desired alias target, or if neither it nor the desired record is an alias. In
-// the second case dns-controller manages its values. adopt never overwrites a record.
+// adopt is called when the record to create already exists. It returns that record's ID if it has the desired alias target, or if
+// neither it nor the desired record is an alias. In the second case dns-controller manages its values. adopt never overwrites a
+// record.
 func (d dnsRecords) adopt(ctx context.Context, t task[topology.DNSRecord], conflict error) (string, error) {
 	zone, set, err := d.desiredRecordSet(ctx, t)
 	if err != nil {

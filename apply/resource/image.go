@@ -11,7 +11,8 @@ import (
 )
 
 // CheckImage returns an ImageDeregistered condition if the AMI in the given version of the group's launch template no longer
-// exists. It returns the zero condition if an AWS call fails, so that this extra check never blocks a repair.
+// exists. It returns the zero condition if an AWS call fails, so that this extra check never keeps Quorate from replacing a
+// failed instance.
 func (c *Client) CheckImage(ctx context.Context, group topology.AutoScalingGroup, version string) condition.Condition {
 	api := c.clients.EC2
 	ami, err := c.Instances.ImageOf(ctx, group.LaunchTemplate, version)

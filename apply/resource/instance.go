@@ -20,7 +20,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Instances reads the EC2 state that repairs depend on, and detaches volumes from dead instances.
+// Instances reads the EC2 state that Quorate needs to repair failed control-plane nodes, and detaches volumes from dead
+// instances.
 type Instances struct {
 	ec2 instanceAPI
 	ids func() topology.Bindings
@@ -100,8 +101,9 @@ func (g Groups) LastLaunch(ctx context.Context, group string) (repair.Launch, er
 	return last, nil
 }
 
-// Detach detaches a volume from a dead instance. It checks the instance's state again first, because a running instance may
-// still write to the volume. The request names the instance, so it fails if the volume has moved to another one.
+// Detach detaches the volume that advice names from its dead instance, by force if advice says so. It checks the instance's state
+// again first, because a running instance may still write to the volume. The request names the instance, so it fails if the
+// volume has moved to another one.
 func (m Instances) Detach(ctx context.Context, advice repair.Advice, now time.Time) error {
 	state, _, err := m.DescribeState(ctx, advice.Instance)
 	if err != nil {
@@ -144,7 +146,8 @@ func (g Groups) Group(ctx context.Context, name string) (controlplane.Group, err
 	return GroupOf(live), err
 }
 
-// Mark stores a repair mark as a tag on a group. The tag is not propagated to instances.
+// Mark records the progress of a rollout or repair, such as since when an instance is unhealthy, in a tag on a group. The tag is
+// not propagated to instances.
 func (g Groups) Mark(ctx context.Context, group, key string, value repair.Mark) error {
 	return g.SetMark(ctx, group, key, value.String())
 }

@@ -13,7 +13,7 @@ import (
 type env struct {
 	clients awsapi.Clients
 	cluster string
-	// commit is part of the client tokens; see token.go.
+	// commit is the Git commit being applied. It is hashed into the idempotency tokens of create requests.
 	commit string
 	now    func() time.Time
 	// secrets generates the content of new state store secrets.
@@ -59,7 +59,8 @@ func kindHandlers(e env) map[topology.Kind]kindHandler {
 	}
 }
 
-// A kindHandler is a [handler] without its type parameter. create and update return the IDs that are new or have changed.
+// A kindHandler creates, updates and deletes the resources of one kind. Unlike a [handler] it has no type parameter. create and
+// update return the AWS IDs that are new or have changed.
 type kindHandler struct {
 	create func(ctx context.Context, want topology.Resource, ids topology.Bindings) (newIDs topology.Bindings, err error)
 	update func(ctx context.Context, change diff.Change, ids topology.Bindings) (newIDs topology.Bindings, err error)

@@ -19,8 +19,8 @@ func (e env) launchTemplates() kindHandler {
 	l := launchTemplates{e}
 	return newKindHandler(handler[topology.LaunchTemplate]{
 		create: l.create, adopt: l.adopt,
-		// The template's own tags are updated first. Plans compare the content of the latest version, so once that exists, a
-		// missed tag update would go unnoticed.
+		// The template's own tags are updated first. Quorate detects differences by comparing the content of the latest version,
+		// so once the new version exists, it would not notice a missed tag update.
 		updateTags: e.tagEC2,
 		fields:     []fieldUpdater[topology.LaunchTemplate]{{"* tags", l.updateContent, onChange}},
 		remove:     sdkCall(e.clients.EC2.DeleteLaunchTemplate, func(t task[topology.LaunchTemplate], in *ec2.DeleteLaunchTemplateInput) { in.LaunchTemplateId = &t.id }),
@@ -62,6 +62,8 @@ func (l launchTemplates) create(ctx context.Context, t task[topology.LaunchTempl
 	})
 }
 
+// versionDescription returns the description for a template version, in which Quorate stores a digest of the etcd manifests and
+// versions. It returns nil for a template without such a digest.
 func versionDescription(t topology.LaunchTemplate) *string {
 	if t.EtcdSetup == "" {
 		return nil
@@ -69,8 +71,9 @@ func versionDescription(t topology.LaunchTemplate) *string {
 	return aws.String(topology.EtcdSetupPrefix + t.EtcdSetup)
 }
 
-// adopt never accepts an existing template, because a group would be pinned to content that no plan has compared. If the cluster
-// owns the template, adopt returns a wait error, and the next plan compares it.
+// adopt is called when a template with the desired name already exists. It never returns an ID, because a group would then launch
+// from content that Quorate has not compared with the manifests. If the cluster owns the template, adopt returns a wait error,
+// and the next reconcile compares it.
 func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTemplate], conflict error) (string, error) {
 	out, err := l.clients.EC2.DescribeLaunchTemplates(ctx, &ec2.DescribeLaunchTemplatesInput{
 		Filters: append(ownedFilters(l.cluster), awsapi.Filter("launch-template-name", t.want.Name)),
@@ -86,8 +89,9 @@ func (l launchTemplates) adopt(ctx context.Context, t task[topology.LaunchTempla
 
 // updateContent creates a new version of the template and makes it the default.
 //
-// Groups that use $Latest or $Default are pinned to a version number first. Otherwise the next instance that AWS replaces, in
-// any zone, would launch from the new version without approval from the quorum gate.
+// Groups that use $Latest or $Default are first pinned, that is, switched to the number of the version that they use now.
+// Otherwise the next instance that AWS replaces, in any zone, would launch from the new version before Quorate has checked that
+// etcd would keep quorum.
 func (l launchTemplates) updateContent(ctx context.Context, t task[topology.LaunchTemplate]) error {
 	latestRef := latestVersionRef(t.want.Ref())
 	data, err := l.templateData(t)
@@ -108,7 +112,7 @@ func (l launchTemplates) updateContent(ctx context.Context, t task[topology.Laun
 }
 
 // resolveVersionAlias returns the version number that $Latest or $Default stands for. An empty alias means $Default. latest is
-// the latest version that the plan saw.
+// the template's newest version when AWS was last observed.
 func (l launchTemplates) resolveVersionAlias(ctx context.Context, id, alias, latest string) (string, error) {
 	if alias == topology.LatestVersion {
 		return latest, nil

@@ -30,7 +30,7 @@ func (e env) lifecycleHooks() kindHandler {
 }
 
 // groupSubresourceHandler returns a handler for a resource that is part of an Auto Scaling group, such as a lifecycle hook. Such
-// a resource has no AWS ID, so the name in its reference is used. put both creates and updates it.
+// a resource has no AWS ID, so Quorate's name for it serves as the ID. put both creates and updates it.
 func groupSubresourceHandler[T topology.Resource](put, remove func(context.Context, task[T]) error) handler[T] {
 	return handler[T]{
 		create: func(ctx context.Context, t task[T]) (string, error) { return t.want.Ref().Name, put(ctx, t) },

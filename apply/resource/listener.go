@@ -33,7 +33,8 @@ func (e env) listeners() kindHandler {
 
 type listeners struct{ api *elb.Client }
 
-// adopt returns the ARN of the existing listener on the desired port. If its settings differ, the next plan shows that.
+// adopt is called when the desired port already has a listener, and returns that listener's ARN. If its settings differ, the next
+// reconcile finds that.
 func (l listeners) adopt(ctx context.Context, t task[topology.Listener], _ error) (string, error) {
 	pages := elb.NewDescribeListenersPaginator(l.api, &elb.DescribeListenersInput{LoadBalancerArn: t.idOf(t.want.LoadBalancer)})
 	all, err := awsapi.CollectPages(ctx, pages, func(p *elb.DescribeListenersOutput) []elbtypes.Listener { return p.Listeners })

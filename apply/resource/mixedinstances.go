@@ -47,7 +47,7 @@ func templateOverride(o topology.InstanceOverride) asgtypes.LaunchTemplateOverri
 }
 
 // currentTemplateSpec returns the launch template version that the group uses now. A change of the mixed instances policy must
-// keep that version, because changing it needs the quorum gate.
+// keep that version, because Quorate changes versions only in a rolling update, after checking etcd quorum.
 func (g Groups) currentTemplateSpec(ctx context.Context, group topology.AutoScalingGroup) (*asgtypes.LaunchTemplateSpecification, error) {
 	live, err := g.Describe(ctx, group)
 	spec := awsapi.LaunchTemplateOf(live)

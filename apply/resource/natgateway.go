@@ -17,7 +17,7 @@ import (
 func (e env) natGateways() kindHandler {
 	api := e.clients.EC2
 	return newKindHandler(handler[topology.NATGateway]{
-		// A new gateway can be pending for a long time. The steps that create routes to it wait for that.
+		// A new gateway can be pending for a long time. create does not wait for it; creating a route to it does.
 		create: func(ctx context.Context, t task[topology.NATGateway]) (string, error) {
 			if id := t.idOf(t.want.Ref()); id != nil {
 				return *id, nil
@@ -35,14 +35,14 @@ func (e env) natGateways() kindHandler {
 			return "", condition.Wait(BusyWith("an older NAT gateway, which has the elastic IP"))
 		},
 		updateTags: e.tagEC2,
-		// The Elastic IP stays in use for about a minute after the deletion. The step that releases it waits for that.
+		// The Elastic IP stays in use for about a minute after the deletion. Releasing the address is retried until then.
 		remove: sdkCall(api.DeleteNatGateway, func(t task[topology.NATGateway], in *ec2.DeleteNatGatewayInput) { in.NatGatewayId = &t.id }),
 		inUse:  BusyWith("the NAT gateway"),
 	})
 }
 
-// natGatewayLiveness returns the [liveness] of a NAT gateway. A failed gateway is dead, and also returns AWS's reason as an
-// error.
+// natGatewayLiveness reports whether a NAT gateway is live (pending or available), dead (failed, deleting or deleted), or not
+// listed by AWS. For a failed gateway it also returns AWS's reason as an error.
 func (e env) natGatewayLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := e.clients.EC2.DescribeNatGateways(ctx, &ec2.DescribeNatGatewaysInput{NatGatewayIds: []string{id}})
 	if err != nil || len(out.NatGateways) == 0 {

@@ -38,7 +38,7 @@ func (e env) oidcProviders() kindHandler {
 
 type oidcProviders struct{ env }
 
-// adopt returns the ARN of the issuer's existing provider if the cluster owns it.
+// adopt is called when the issuer already has a provider. It returns that provider's ARN if the cluster owns it.
 func (p oidcProviders) adopt(ctx context.Context, t task[topology.OIDCProvider], conflict error) (string, error) {
 	notVisible := NotVisibleYet("the provider")
 	list, err := p.clients.IAM.ListOpenIDConnectProviders(ctx, &iam.ListOpenIDConnectProvidersInput{})

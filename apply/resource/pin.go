@@ -40,9 +40,9 @@ func (g Groups) pinToLatestVersion(ctx context.Context, group topology.AutoScali
 	return WaitIfBusy(err, GroupBusy)
 }
 
-// pinUnpinnedGroups finds the cluster's groups that use $Latest or $Default of a launch template, and pins each to the version
-// number that resolve returns. It lists the groups in AWS, because a user may have switched one to $Latest since the plan was
-// made.
+// pinUnpinnedGroups finds the cluster's groups that use $Latest or $Default of a launch template, and pins each: it replaces the
+// alias by the version number that resolve returns. It lists the groups in AWS, because a user may have switched one to $Latest
+// since the plan was made.
 func (g Groups) pinUnpinnedGroups(ctx context.Context, templateID string, resolve func(alias string) (string, error)) error {
 	groups, err := listClusterGroups(ctx, g.api, g.cluster)
 	if err != nil {

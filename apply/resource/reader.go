@@ -18,7 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Reader implements [controlplane.Reader].
+// A Reader reads the current state of the control plane's Auto Scaling groups, instances, etcd volumes and load balancer targets
+// from AWS. It implements [controlplane.Reader].
 type Reader struct {
 	Groups
 	Instances
@@ -45,7 +46,8 @@ func (r Reader) Facts(ctx context.Context, groups []string, volumes, balancers [
 	return facts, err
 }
 
-// GroupOf converts an Auto Scaling group from the SDK's type to a [controlplane.Group].
+// GroupOf converts an Auto Scaling group from the SDK's type to a [controlplane.Group]. Of the tags it keeps only those in which
+// Quorate records the progress of rollouts and repairs.
 func GroupOf(g asgtypes.AutoScalingGroup) controlplane.Group {
 	spec := awsapi.LaunchTemplateOf(g)
 	group := controlplane.Group{
@@ -102,7 +104,7 @@ func instanceOf(i ec2types.Instance) controlplane.Instance {
 	return instance
 }
 
-// Volumes returns the tags and attachments of the given volumes. References without a known ID are skipped.
+// Volumes returns the tags and attachments of the given volumes. Volumes whose AWS ID is unknown are skipped.
 func (r Reader) Volumes(ctx context.Context, refs []topology.Ref) (map[topology.Ref]controlplane.Volume, error) {
 	known := r.ids()
 	refsByID := map[string]topology.Ref{}

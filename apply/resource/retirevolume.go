@@ -20,16 +20,17 @@ const maxTagValue = 256
 // RetireVolume removes a volume from its etcd member by retagging it, and keeps its data. It is idempotent. extra holds
 // additional tags to set.
 //
-// etcd-manager finds volumes by their tags, so no instance attaches this one again, and the next plan creates an empty
-// replacement without asking for confirmation. The volume is not detached: an instance that has it continues to use it.
+// etcd-manager finds volumes by their tags, so no instance attaches this one again, and the next reconcile creates an empty
+// replacement without asking the user to confirm the loss. The volume is not detached: an instance that has it continues to use
+// it.
 func (c *Client) RetireVolume(ctx context.Context, id string, v topology.Volume, reason string, extra topology.Tags) error {
 	tags := topology.Tags{
 		topology.TagRetiredFrom:   v.Name,
 		topology.TagRetiredReason: printable.Shorten(c.now().UTC().Format(time.RFC3339)+" "+reason, maxTagValue),
 	}
 	maps.Copy(tags, extra)
-	// Removing the etcd tag is the commit point. The Name tag is removed in the same call, because kops fails if two volumes
-	// have the same name.
+	// The volume counts as retired as soon as the etcd tag is removed. The Name tag is removed in the same call, because kops
+	// fails if two volumes have the same name.
 	if err := c.tagEC2(ctx, id, tagChange{set: tags, drop: []string{topology.TagName, topology.TagEtcdPrefix + v.EtcdCluster}}); err != nil {
 		return err
 	}

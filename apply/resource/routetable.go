@@ -44,6 +44,7 @@ func (e env) routeTables() kindHandler {
 
 type routeTables struct{ api *ec2.Client }
 
+// checkLiveness reports whether AWS lists the route table (resourceLive) or not (resourceNotVisible).
 func (r routeTables) checkLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := r.api.DescribeRouteTables(ctx, &ec2.DescribeRouteTablesInput{RouteTableIds: []string{id}})
 	if err != nil || len(out.RouteTables) == 0 {

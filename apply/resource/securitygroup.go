@@ -15,7 +15,8 @@ import (
 func (e env) securityGroups() kindHandler {
 	api := e.clients.EC2
 	return newKindHandler(handler[topology.SecurityGroup]{
-		// AWS adds default egress rules to every new group. They are left in place for the rule handler to adopt.
+		// AWS adds default egress rules to every new group. They are left in place. If the manifests ask for the same rule,
+		// Quorate later tags the existing one instead of creating it.
 		create: func(ctx context.Context, t task[topology.SecurityGroup]) (string, error) {
 			return callForID(ctx, api.CreateSecurityGroup, &ec2.CreateSecurityGroupInput{
 				GroupName: &t.want.Name, Description: &t.want.Description, VpcId: t.idOf(t.want.VPC),

@@ -49,8 +49,8 @@ func (r securityGroupRules) create(ctx context.Context, t task[topology.Security
 	return aws.ToString(created[0].SecurityGroupRuleId), nil
 }
 
-// adopt finds the identical existing rule and tags it. A group cannot contain the same rule twice, and AWS adds untagged default
-// egress rules to every new group.
+// adopt is called when AWS rejects a new rule as a duplicate. It finds the existing rule, tags it, and returns its ID. A group
+// cannot contain the same rule twice, and AWS adds untagged default egress rules to every new group.
 func (r securityGroupRules) adopt(ctx context.Context, t task[topology.SecurityGroupRule], _ error) (string, error) {
 	in := &ec2.DescribeSecurityGroupRulesInput{Filters: []ec2types.Filter{awsapi.Filter("group-id", aws.ToString(t.idOf(t.want.Group)))}}
 	rules, err := awsapi.CollectPages(ctx, ec2.NewDescribeSecurityGroupRulesPaginator(r.clients.EC2, in), func(p *ec2.DescribeSecurityGroupRulesOutput) []ec2types.SecurityGroupRule {

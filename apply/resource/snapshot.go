@@ -21,7 +21,7 @@ import (
 const retainedSnapshots = 3
 
 // Snapshots manages the EBS snapshots of etcd volumes that are taken before a control-plane instance is terminated. They are
-// found by [topology.TagBackup], because CreateSnapshot accepts no client token.
+// found by their tag quorate.dev/backup, which holds their start time, because CreateSnapshot accepts no client token.
 type Snapshots struct {
 	api     *ec2.Client
 	cluster string

@@ -53,7 +53,8 @@ func parseS3URL(url string) (s3Path, error) {
 }
 
 // resolveStorePath returns the S3 location of a state store file. name is either a URL or a path relative to the cluster's
-// folder. If ids has a separate location for the first segment of the path, that location is used.
+// folder. If the manifest has moved the path's top folder elsewhere, as keyStore does for pki, ids has that folder's URL, and it
+// is used instead.
 func resolveStorePath(ids topology.Bindings, name string) (s3Path, error) {
 	if strings.Contains(name, "://") {
 		return parseS3URL(name)
@@ -105,6 +106,8 @@ func (s *stateStore) putPublic(ctx context.Context, location s3Path, content str
 	return nil
 }
 
+// needsACL reports whether a write must set the public-read ACL: an existing object has that ACL now, or the object is new and
+// the bucket's policy is not public.
 func (s *stateStore) needsACL(ctx context.Context, location s3Path, exists bool) (bool, error) {
 	if exists {
 		acl, err := callInBucketRegion(ctx, s, location.bucket, s.api.GetObjectAcl, &s3.GetObjectAclInput{Bucket: &location.bucket, Key: &location.key})
@@ -118,7 +121,7 @@ func isPublicReadGrant(g s3types.Grant) bool {
 	return g.Permission == s3types.PermissionRead && g.Grantee != nil && aws.ToString(g.Grantee.URI) == "http://acs.amazonaws.com/groups/global/AllUsers"
 }
 
-// readFile returns the content of a state store file. See [resolveStorePath] for the format of name.
+// readFile returns the content of a state store file. name is an s3:// URL, or a path relative to the cluster's folder.
 func (s *stateStore) readFile(ctx context.Context, ids topology.Bindings, name string) (string, error) {
 	location, err := resolveStorePath(ids, name)
 	if err != nil {

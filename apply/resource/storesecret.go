@@ -38,8 +38,9 @@ type storeSecrets struct {
 	cluster string
 }
 
-// create writes the secret unless it exists, and then writes its public part, if it has one. Plans read only certificates and
-// never private keys, so a keyset counts as created once its public part is written.
+// create writes the secret unless it exists, and then writes its public part (a keyset's certificates, or a secret's digest), if
+// it has one. When Quorate observes a cluster it reads only public parts and never private keys, so a keyset counts as created
+// once its public part is written.
 func (s storeSecrets) create(ctx context.Context, t task[topology.StoreSecret]) (string, error) {
 	want := t.want
 	location, err := resolveStorePath(t.ids, want.Path)
@@ -99,8 +100,8 @@ func (s storeSecrets) writePublicPart(ctx context.Context, want topology.StoreSe
 	return s.store.put(ctx, folder.sibling(kopskeys.PublicPath(s.cluster, want.PublicPartName(), etag)), publicPart, false)
 }
 
-// secretGenerator generates all secrets of a plan in one batch, because each batch starts an external process. It forgets each
-// secret once it has been taken.
+// secretGenerator generates all new secrets of one reconcile in one batch, because each batch starts an external process. It
+// forgets each secret once it has been taken.
 type secretGenerator struct {
 	generate Keys
 

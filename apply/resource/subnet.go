@@ -49,8 +49,8 @@ func (s subnets) create(ctx context.Context, t task[topology.Subnet]) (string, e
 	return callForID(ctx, s.clients.EC2.CreateSubnet, in, func(out *ec2.CreateSubnetOutput) *string { return out.Subnet.SubnetId })
 }
 
-// adopt returns the ID of the conflicting subnet if it is the desired one. Two subnets cannot share a CIDR, so a retry after a
-// lost response fails with a conflict.
+// adopt is called when AWS reports a conflict with an existing subnet. It returns that subnet's ID if it is the desired one. Two
+// subnets cannot share a CIDR, so a retry after a lost response fails with a conflict.
 func (s subnets) adopt(ctx context.Context, t task[topology.Subnet], conflict error) (string, error) {
 	filters := append(s.ownedByNameFilters(t.want), awsapi.Filter("vpc-id", aws.ToString(t.idOf(t.want.VPC))), awsapi.Filter("availability-zone", t.want.Zone))
 	out, err := s.clients.EC2.DescribeSubnets(ctx, &ec2.DescribeSubnetsInput{Filters: filters})

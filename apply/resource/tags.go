@@ -18,7 +18,8 @@ import (
 // tagChange lists the tags to set on a resource and to remove from it. It never contains reserved keys ("aws:…").
 type tagChange struct {
 	set topology.Tags
-	// drop lists the keys to remove, sorted. It is empty for kinds whose extra tags are ignored.
+	// drop lists the keys to remove, sorted. It is empty for resources, such as subnets, on which Quorate keeps tags that others
+	// added.
 	drop []string
 }
 
@@ -96,7 +97,8 @@ func isOwnershipTag(cluster string, key, value *string) bool {
 	return aws.ToString(key) == topology.OwnershipTag(cluster) && aws.ToString(value) == string(topology.Owned)
 }
 
-// MarkApplied sets [topology.TagApplied] on the EC2 resources with the given IDs, in one call. It is idempotent.
+// MarkApplied sets the tag quorate.dev/applied on the security groups with the given IDs, in one call. The tag records that
+// Quorate has fully applied the cluster, even if the state store is lost later. It is idempotent.
 func MarkApplied(ctx context.Context, clients awsapi.Clients, ids []string) error {
 	_, err := clients.EC2.CreateTags(ctx, &ec2.CreateTagsInput{Resources: ids, Tags: awsapi.EC2Tags(topology.Tags{topology.TagApplied: "true"})})
 	if err != nil {

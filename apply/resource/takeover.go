@@ -27,9 +27,9 @@ type takeoverAPI interface {
 	DescribeLoadBalancers(context.Context, *elb.DescribeLoadBalancersInput, ...func(*elb.Options)) (*elb.DescribeLoadBalancersOutput, error)
 }
 
-// Takeovers guards the steps that move traffic to a Network Load Balancer, or that delete the Classic one it replaces. Like the
-// quorum gate, it reads AWS on every check. Its only state is the start of the DNS grace period, which it stores in a tag on the
-// new load balancer.
+// Takeovers delays the steps of a plan that move traffic to a Network Load Balancer, or that delete the Classic one it replaces,
+// until they are safe. It reads AWS on every check. Its only state is the start of the DNS grace period, which it stores in a tag
+// on the new load balancer.
 type Takeovers struct {
 	api      takeoverAPI
 	classics classicelb.DescribeInstanceHealthAPIClient
@@ -103,8 +103,8 @@ func (takeover Takeover) findReplacement(ids topology.Bindings) (lb replacementL
 	return lb, true, nil
 }
 
-// checkReady returns a wait error unless the new load balancer is active and all its target groups are healthy, as defined by
-// [Takeovers.checkTargetsHealthy].
+// checkReady returns a wait error unless the new load balancer is active and, in each of its target groups, all instances that
+// must serve traffic are healthy.
 func (t Takeovers) checkReady(ctx context.Context, lb replacementLB) error {
 	out, err := t.api.DescribeLoadBalancers(ctx, &elb.DescribeLoadBalancersInput{LoadBalancerArns: []string{lb.arn}})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // templateData returns the content of a launch template version, or a wait error if the user data is not known yet. A version
-// created from it has the same digest as the desired template when it is read back.
+// created from it compares equal to the desired template when Quorate reads it from AWS.
 func (l launchTemplates) templateData(t task[topology.LaunchTemplate]) (*ec2types.RequestLaunchTemplateData, error) {
 	want := t.want
 	if want.UserDataPending != "" {

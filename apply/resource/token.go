@@ -17,8 +17,8 @@ import (
 // tokenWindow is how long a client token is reused. After that, a resource that a user has deleted can be created again.
 const tokenWindow = 15 * time.Minute
 
-// clientTokens derives the idempotency tokens of one cluster at one commit. A token makes it safe for the SDK to retry a
-// request. Duplicates in later reconciles are prevented by the creation log instead; see create.go.
+// clientTokens derives the idempotency tokens of one cluster at one commit. A token makes it safe for the SDK to retry a request.
+// Later reconciles avoid duplicates differently: they read a list of recent create requests from the state store.
 //
 // A token depends on the cluster, the commit, the resource, all request parameters and the current [tokenWindow]. It also
 // depends on the IDs of deleted or failed resources that earlier tokens returned. So a deleted NAT gateway is replaced at once,
@@ -47,8 +47,8 @@ type liveness int
 const (
 	// resourceLive means that the resource exists or is being created.
 	resourceLive liveness = iota
-	// resourceDead means that the resource has failed, or that the token was used before and its resource is now deleted or
-	// retired.
+	// resourceDead means that the resource has failed, or that the token was used before and its resource is now deleted, or is
+	// an etcd volume that was taken away from its member.
 	resourceDead
 	// resourceNotVisible means that AWS does not list the resource. It is either very new or already purged.
 	resourceNotVisible

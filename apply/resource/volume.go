@@ -22,7 +22,7 @@ func (e env) volumes() kindHandler {
 		find: v.findExisting, create: v.create, updateTags: e.tagEC2,
 		// Tags are updated before the volume is modified, because AWS delays a second modification for hours.
 		fields: []fieldUpdater[topology.Volume]{{"type sizeGiB iops throughput", v.modifyVolume, onChange}},
-		// Plans never delete a volume through this handler. The error is a second safeguard.
+		// Quorate never calls this for a volume. The error is a safeguard against a bug.
 		remove: func(context.Context, task[topology.Volume]) error {
 			return errors.New("an etcd volume is deleted only with its cluster")
 		},
@@ -55,7 +55,8 @@ func (v volumes) create(ctx context.Context, t task[topology.Volume]) (string, e
 	}, v.checkLiveness)
 }
 
-// checkLiveness returns the [liveness] of a volume. A volume in the error state is dead, and also returns an error.
+// checkLiveness reports whether a volume is live, dead, or not listed by AWS. It is dead if it has failed, is deleted or being
+// deleted, or was taken away from its etcd member. For a failed volume it also returns an error.
 func (v volumes) checkLiveness(ctx context.Context, id string) (liveness, error) {
 	out, err := v.clients.EC2.DescribeVolumes(ctx, &ec2.DescribeVolumesInput{VolumeIds: []string{id}})
 	if err != nil || len(out.Volumes) == 0 {

@@ -119,6 +119,7 @@ func checkDetached(v ec2types.Volume) error {
 	return nil
 }
 
+// retiredMark returns the mark in the tags of a volume or snapshot: the time at which the volume was seen detached, or "".
 func retiredMark(tags []ec2types.Tag) string { return awsapi.TagValue(tags, topology.TagRetired) }
 
 // markDetached tags the volume with the current time. On success it returns a wait error, so the next reconcile takes the
@@ -208,8 +209,8 @@ func (r volumeDeleter) deleteVolume(ctx context.Context, p snapshotProof) error 
 	return IgnoreNotFound(err, BusyWith("the volume"))
 }
 
-// DeleteVolume performs the next step of deleting an etcd volume during cluster deletion; see [volumeDeleter]. It returns a wait
-// error until the volume is deleted.
+// DeleteVolume performs the next step of deleting an etcd volume during cluster deletion: it tags the detached volume, snapshots
+// it, or deletes it once all volumes have a completed snapshot. It returns a wait error until the volume is deleted.
 func (c *Client) DeleteVolume(ctx context.Context, have topology.Volume) error {
 	return volumeDeleter{c.clients.EC2, c.cluster, c.now}.advanceDeletion(ctx, have, c.IDs())
 }

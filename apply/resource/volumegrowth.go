@@ -16,7 +16,8 @@ import (
 )
 
 // recordMountedSize records a volume's size in a tag on its instance, before the volume grows. Afterwards this tag is the only
-// sign that the instance must be replaced. An existing tag is kept, because the file system still has that earlier size.
+// sign that the instance must be replaced to use the new size. An existing tag is kept, because the file system still has that
+// earlier size.
 func (v volumes) recordMountedSize(ctx context.Context, t task[topology.Volume]) error {
 	if t.want.SizeGiB <= t.have.SizeGiB {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// BusyWith returns the reason to wait while AWS is still changing the thing that what describes.
+// BusyWith returns the condition "AWS is still busy with <what>", which tells the user why a change waits for a later reconcile.
 func BusyWith(what string) condition.Condition {
 	return condition.Of(condition.StillBusy, "what", what)
 }
@@ -21,8 +21,8 @@ func NotVisibleYet(what string) condition.Condition {
 // usedBy returns the reason to wait with a deletion while something else still uses the resource.
 func usedBy(user string) condition.Condition { return condition.Of(condition.StillInUse, "user", user) }
 
-// RequireID returns the AWS ID for a reference, or a wait error if it is unknown. Dependencies are created before the changes
-// that need them, so a missing ID will appear in a later observation.
+// RequireID returns the AWS ID for a reference, or a [condition.WaitError] if it is unknown, so that a later reconcile tries
+// again. Quorate creates a resource before those that need it, so the ID appears once AWS lists the resource.
 func RequireID(ids topology.Bindings, ref topology.Ref) (string, error) {
 	if id, ok := ids.ID(ref); ok {
 		return id, nil

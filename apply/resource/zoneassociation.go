@@ -38,8 +38,8 @@ func (z zoneAssociations) zoneAndVPC(t task[topology.ZoneAssociation], a topolog
 	return zone, &dnstypes.VPC{VPCId: t.idOf(a.VPC), VPCRegion: dnstypes.VPCRegion(z.clients.Route53.Options().Region)}, err
 }
 
-// adopt returns the association's ID if the VPC is already associated with this zone. Otherwise the conflict is with another
-// zone of the same name, which is an error.
+// adopt is called when Route 53 reports a conflict. It returns the association's ID if the VPC is already associated with this
+// zone. Otherwise the conflict is with another zone of the same name, which is an error.
 func (z zoneAssociations) adopt(ctx context.Context, t task[topology.ZoneAssociation], conflict error) (string, error) {
 	zone, vpc, err := z.zoneAndVPC(t, t.want)
 	if err != nil {

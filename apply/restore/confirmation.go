@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// ConfirmationTTL is how long a restore's confirmation ID is valid after it was printed. That leaves time for a review, but
-	// keeps the ID from confirming a restore in a later outage.
+	// ConfirmationTTL is how long a confirmation ID, the token with which an operator approves a restore, is valid after Quorate
+	// has printed it. That leaves time for a review, but keeps the ID from confirming a restore in a later outage.
 	ConfirmationTTL = 4 * time.Hour
 	// maxClockSkew is how far in the future the time in an ID may be. The issuer and the verifier both use AWS's clock, which
 	// they know to about a second.
@@ -48,7 +48,7 @@ type Verdict struct {
 	Requests []confirm.Request
 	// InvalidReason says why a given ID is not valid; empty if there is no invalid ID.
 	InvalidReason string
-	// Refusals are to be added to [Log.Refusals].
+	// Refusals are the IDs that the caller must record in [Log.Refusals], so that they never become valid.
 	Refusals map[string]condition.Condition
 }
 
@@ -60,8 +60,8 @@ func (v Verdict) Confirmed() string {
 	return v.Requests[0].ID
 }
 
-// Review checks whether one of the IDs in the scope confirms the restore. If none does, it returns new IDs. They carry the time
-// printAt, or a later time if that would make them invalid at once.
+// Review checks whether one of the IDs that are set for the cluster confirms the restore. If none does, it returns new IDs. They
+// carry the time printAt, or a later time if that would make them invalid at once.
 func (s ConfirmationState) Review(printAt time.Time) Verdict {
 	verdict := Verdict{Refusals: map[string]condition.Condition{}}
 	for _, id := range s.Scope.ConfirmationIDs {

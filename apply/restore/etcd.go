@@ -12,7 +12,8 @@ type Etcd struct {
 	// ClusterID is in hexadecimal; empty until etcd has been seen with quorum.
 	ClusterID string `json:"clusterID,omitempty"`
 	// Outage is set while etcd is not seen with quorum. QuorumSeen is a time at which it had quorum. To save writes, it is only
-	// updated at the first probe, when an outage begins or ends, or to invalidate a confirmation ID.
+	// updated at the first probe, when an outage begins or ends, or to invalidate a confirmation ID, the token with which an
+	// operator approves a restore.
 	Outage     bool      `json:"outage,omitempty"`
 	QuorumSeen time.Time `json:"quorumSeen,omitzero"`
 	// Alert is zero unless the data has changed in a way that no operator has accepted yet.
@@ -72,7 +73,8 @@ type Membership struct {
 	Listed, Healthy []string
 }
 
-// Fence returns the members whose nodes must be replaced after a restore, and the volumes that must be retired.
+// Fence returns the members whose nodes must be replaced after a restore, and the volumes that must be retired: retagged, so that
+// etcd-manager ignores them.
 //
 // The etcd-manager whose name sorts first is the leader. It caches the restore command when it becomes leader, and only the one
 // that executes the command drops it. Any other that has led a majority would restore again the next time it leads, so its node

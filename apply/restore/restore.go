@@ -21,15 +21,16 @@ import (
 type Phase string
 
 const (
-	// Queued means that the restore is recorded, and waits for the process that holds the cluster's lease. No instance has been
-	// terminated yet.
+	// Queued means that the restore is recorded, and waits for the process that holds the lock for changing the cluster. No
+	// instance has been terminated yet.
 	Queued Phase = "Queued"
 	// Canceled removes a queued restore from the log, as if it had never been requested.
 	Canceled Phase = "Canceled"
-	// Stopping terminates the control plane, retires the etcd volumes, and writes the commands for etcd-manager.
-	// Everything in it can be repeated, because nothing runs that could read a command.
+	// Stopping terminates the control plane, retags the etcd volumes so that they are no longer used, and writes the restore
+	// commands for etcd-manager. Everything in it can be repeated, because nothing runs that could read a command.
 	Stopping Phase = "Stopping"
-	// Restoring starts the control plane on empty volumes, waits for etcd-manager, and fences it. No command is written in it.
+	// Restoring starts the control plane on empty volumes, waits for etcd-manager, and replaces the nodes on which it could run
+	// the restore again. No command is written in it.
 	Restoring Phase = "Restoring"
 	// Finished means that every etcd cluster has quorum with the data of its backup.
 	Finished Phase = "Finished"
@@ -38,7 +39,8 @@ const (
 // A Log lists the restores of a cluster, oldest first. All but the last are finished or were superseded.
 type Log struct {
 	Restores []Restore `json:"restores"`
-	// Refusals are the confirmation IDs that are permanently invalid. An ID has a reason if a new ID alone would not help.
+	// Refusals are the confirmation IDs (the tokens with which operators approve restores) that are permanently invalid. An ID
+	// has a reason if a new ID alone would not help.
 	Refusals map[string]condition.Condition `json:"refusals,omitempty"`
 	Etcd     Etcd                           `json:"etcd,omitzero"`
 }
@@ -51,7 +53,8 @@ type Restore struct {
 	// Confirmation is the ID that confirmed the restore. It also identifies the restore.
 	Confirmation string `json:"confirmation"`
 	Phase        Phase  `json:"phase"`
-	// Started is when the restore was recorded. Stopped and Finished are when the phases Stopping and Restoring ended.
+	// Started is when the restore was recorded, and is reset when it leaves the queue. Stopped and Finished are when the phases
+	// Stopping and Restoring ended.
 	Started  time.Time `json:"started"`
 	Stopped  time.Time `json:"stopped,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
@@ -67,7 +70,7 @@ type Restore struct {
 	// Revision is that of etcd main when the restore finished. etcd-manager copies the keys into a new etcd cluster, so it is
 	// unrelated to the revision of the backup.
 	Revision int64 `json:"revision,omitempty"`
-	// Fence is zero until etcd-manager has executed all commands.
+	// Fence lists what is replaced after the restore. It is zero until etcd-manager has executed all commands.
 	Fence Fence `json:"fence,omitzero"`
 	// ClusterID is that of the restored etcd main, and Mismatches counts its keys that differ from the sample.
 	ClusterID  string `json:"clusterID,omitempty"`
@@ -83,7 +86,8 @@ type Group struct {
 	SubnetIDs []string `json:"subnetIDs,omitempty"`
 }
 
-// A Fence records the IDs of the instances and volumes that [Membership.Fence] selected for removal.
+// A Fence records the IDs of the instances and volumes that are removed after a restore: nodes whose etcd-manager could run the
+// restore again, and the nodes and volumes of members that did not join.
 type Fence struct {
 	At        time.Time               `json:"at"`
 	Instances []string                `json:"instances,omitempty"`
@@ -99,7 +103,7 @@ type Backup struct {
 	Taken time.Time `json:"taken"`
 	// Size is the compressed size in bytes.
 	Size int64 `json:"size"`
-	// Revision and Keys are the result of the verification.
+	// Revision and Keys are the revision and the number of keys that were found when the backup was verified.
 	Revision int64 `json:"revision"`
 	Keys     int64 `json:"keys"`
 	// EtcdVersion is the version that the new etcd cluster runs.

@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newControlPlane builds the control-plane run of this scope. In [Advise] mode, the run gets no clients that can write.
+// newControlPlane builds the object that observes, repairs and replaces control-plane nodes during this reconcile. In the
+// read-only [Advise] mode, it gets no clients that can write.
 func (s *Scope) newControlPlane() *controlplane.Run {
 	run := &controlplane.Run{
 		Observer: controlplane.Observer{

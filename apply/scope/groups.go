@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// UpdateGroup writes the planned settings of a group, and then its launch template version and boot files. A lower maxSize or
-// a shorter maxInstanceLifetime would make AWS terminate instances without a drain, so these two settings are postponed until
-// the affected instances are gone.
+// UpdateGroup writes the planned settings of a group, and then its launch template version and its boot files, which instances
+// read from the state store. A lower maxSize or a shorter maxInstanceLifetime would make AWS terminate instances without a drain,
+// so these two settings are postponed until the affected instances are gone.
 func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup) error {
 	if s.Paused.Code != "" {
 		return nil // the remaining changes belong to a commit that may not proceed
@@ -37,9 +37,9 @@ func (s *Scope) UpdateGroup(ctx context.Context, group topology.AutoScalingGroup
 	return s.Resources.BootFiles.CorrectDrift(ctx, c)
 }
 
-// PrepareGroups must run before any other work on groups. It removes the halt tags of halts that have ended, and restores the
-// boot files that match each group's launch template version. The boot files cannot wait for the group's step, which may be
-// far off: no instance of the group could boot until then.
+// PrepareGroups must run before any other work on groups. It removes the tags of failed (halted) rollouts that a commit or a
+// confirmed retry has ended, and restores the boot files that match each group's launch template version. The boot files cannot
+// wait for the group's step, which may be far off: no instance of the group could boot until then.
 func (s *Scope) PrepareGroups(ctx context.Context) (repairs []controlplane.Repair) {
 	for group := range s.EndedHalts {
 		if err := s.Resources.Groups.Unmark(ctx, group.Name, []string{topology.TagHalted}); err != nil {

@@ -23,7 +23,8 @@ func (s *Scope) ObserveHealth(ctx context.Context) {
 	s.Health.Observe(ctx, s.ValidationInput())
 }
 
-// ValidationInput returns the part of the validation input that comes from AWS and from the plan.
+// ValidationInput collects what is needed from AWS and from the plan to judge the health of a rollout: the groups in rollout
+// order, their old instances, and the addons. It leaves out nodes and pods.
 func (s *Scope) ValidationInput() validation.Input {
 	in := validation.Input{
 		Cluster:        health.Cluster{At: s.Now(), Instances: s.Instances},
@@ -82,7 +83,7 @@ func capacityDigest(want topology.Topology) string {
 	return fmt.Sprintf("%.8x", sum.Sum(nil))
 }
 
-// validationGroup describes a desired group for validation, using its observed state and its planned change.
+// validationGroup describes a desired group for judging the health of a rollout, using its observed state and its planned change.
 func (s *Scope) validationGroup(want topology.AutoScalingGroup) validation.Group {
 	ref := want.Ref()
 	have, _ := s.Have.Get(ref)

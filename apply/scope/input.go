@@ -38,7 +38,7 @@ type Observed struct {
 	Instances []topology.Instance
 	// Desired is the desired capacity of each group.
 	Desired map[topology.Ref]int
-	// Marks are the tags in which Quorate records its progress on each group; see [topology.MarkTags].
+	// Marks are the tags in which Quorate records its rollouts and repairs of each group.
 	Marks map[topology.Ref]topology.Tags
 	// RetiredVolumes are the volumes of etcd members that have been replaced.
 	RetiredVolumes []topology.RetiredVolume
@@ -56,8 +56,8 @@ type Target struct {
 	Plan diff.Plan
 	// Steps are the changes of the plan, in the order that reviewers saw. If nil, [order.Steps] orders them by zone.
 	Steps []order.Step
-	// Status is the control-plane status that was used to order the steps, or nil if none was observed. It expires like a
-	// fresh observation.
+	// Status is the control-plane status that was used to order the steps, or nil if none was observed. A run reuses it for a few
+	// seconds at most.
 	Status *controlplane.Status
 	// Rolling has the rolling update settings of each group.
 	Rolling     map[topology.Ref]topology.RollingUpdate
@@ -66,16 +66,18 @@ type Target struct {
 	Checks validation.Checks
 	// Digest is a hash of the manifests.
 	Digest string
-	// EndedHalts has, by group, the halts that the manifests fix or whose retry is confirmed.
+	// EndedHalts has, by group, the record of a failed (halted) rollout that the manifests fix, or whose retry a user has
+	// confirmed.
 	EndedHalts    map[topology.Ref]repair.Mark
 	Confirmations confirm.Scope
 }
 
 // Hooks call back into the reconciler. ConfirmCommit and Progress may be called from several goroutines.
 type Hooks struct {
-	// ConfirmCommit is called before an irreversible step begins; see [controlplane.Input].
+	// ConfirmCommit returns a wait unless the manifests are known to be the newest. It is called before a step that cannot be
+	// undone.
 	ConfirmCommit func(context.Context) error
-	// SaveCreated stores changes to the log of recent creations; see [resource.Config.SaveCreated].
+	// SaveCreated merges changes into the stored log of created resources that AWS may not show yet.
 	SaveCreated func(ctx context.Context, changes creation.Log) error
 	// SaveRestore records the next phase of a restore.
 	SaveRestore func(context.Context, restore.Restore) error
@@ -83,8 +85,9 @@ type Hooks struct {
 	Progress func(step.Outcome)
 }
 
-// inFlightTarget returns the target to use while the manifests may not proceed. Its desired state is what AWS already has. It
-// keeps halts and the approved rolling update settings, and forces no drain.
+// inFlightTarget returns the target to use while the manifests may not proceed, as during a pause, so that only work that has
+// begun continues. Its desired state is what AWS already has. It keeps halts and the approved rolling update settings, and forces
+// no drain.
 //
 // It drops rollouts that first need another step or a new group size. They cannot finish, so their nodes return to service.
 func (in Input) inFlightTarget() Target {
@@ -107,8 +110,8 @@ func (in Input) inFlightTarget() Target {
 	return t
 }
 
-// inFlightSettings returns the approved rolling update settings of a group, without any permission that the new manifests
-// withdraw.
+// inFlightSettings returns a group's rolling update settings from the last manifests that were allowed to proceed, without any
+// permission that the new manifests withdraw. They never force a drain.
 func (in Input) inFlightSettings(group topology.Ref) topology.RollingUpdate {
 	proposed := in.Rolling[group]
 	settings, recorded := in.Approved[group]

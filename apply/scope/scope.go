@@ -37,7 +37,8 @@ type Kubernetes interface {
 	node.Kubernetes
 }
 
-// RestoreFinisher completes a restore in the main etcd cluster; see [etcdclient.Prober.FinishRestore].
+// RestoreFinisher compares the restored etcd main with a sample of its backup, and deletes the entries of API servers that are
+// gone.
 type RestoreFinisher func(ctx context.Context, main etcdclient.Cluster, sample keysample.Sample) (etcdclient.Restored, error)
 
 // Config connects operations to a cluster.
@@ -51,8 +52,7 @@ type Config struct {
 	Etcd Etcd
 	// FinishRestore is required to restore etcd.
 	FinishRestore RestoreFinisher
-	// Nodes is the cluster's Kubernetes API. Without it instances are replaced without being drained
-	// first, and count as ready when AWS says so.
+	// Nodes is the cluster's Kubernetes API. Without it no node can be drained, and instances count as ready when AWS says so.
 	Nodes Kubernetes
 	// Records stores the record of the latest rollout. It is required if Nodes is set: no replacement starts without it.
 	Records monitor.Records
@@ -72,7 +72,8 @@ type Mode int
 const (
 	// Apply applies the plan.
 	Apply Mode = iota
-	// FinishInFlight starts no step of the plan. It repairs the cluster, and brings work that has started to a safe point.
+	// FinishInFlight starts no step of the plan. It repairs the cluster, and either finishes removing each node that is already
+	// out of service or returns it to service.
 	FinishInFlight
 	// Advise only reads, in order to report what would be done.
 	Advise
@@ -140,8 +141,8 @@ func (s *Scope) CheckPause(ctx context.Context, phase disruption.Phase) error {
 	return s.Config.CheckPause.Allow(ctx, phase)
 }
 
-// WithPermits returns a context that issues permits for disruptive calls. It checks only the pause before each call, and does
-// not observe the cluster again.
+// WithPermits returns a context that authorizes AWS calls which can remove capacity, in the name of the given issuer. It checks
+// only the pause before each call, and does not observe the cluster again.
 func (s *Scope) WithPermits(ctx context.Context, by disruption.Issuer, phase disruption.Phase) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return s.Config.CheckPause.Issue(ctx, by, phase, time.Now())
@@ -154,8 +155,9 @@ func (s *Scope) RunSteps(ctx context.Context, steps []order.Step) []step.Outcome
 	return s.Runner.Run(ctx, steps)
 }
 
-// AdmitStep returns a [*condition.WaitError] if a step may not start, whichever operation handles it. After a stale read, only
-// creations and in-place updates may start. During a pause only rollouts continue, up to their next safe point.
+// AdmitStep returns a [*condition.WaitError] if a step may not start, whichever operation handles it. If the plan was made before
+// AWS showed a newly created resource, only creations and in-place updates may start. During a pause only rollouts continue, to
+// finish the replacements that have begun.
 func (s *Scope) AdmitStep(c diff.Change) error {
 	needsFreshRead := c.Effect != diff.Create && c.Effect != diff.InPlace && !s.Plan.IsTeardown()
 	if stale := s.StaleRead(); needsFreshRead && stale.Code != "" {
@@ -167,7 +169,8 @@ func (s *Scope) AdmitStep(c diff.Change) error {
 	return nil
 }
 
-// StaleRead returns a condition that names a created resource which the plan does not know; see [Input.StaleRead].
+// StaleRead returns a condition that names a resource which Quorate has created, but AWS did not show yet when the plan was made.
+// It is zero if there is none.
 func (s *Scope) StaleRead() condition.Condition { return findStaleRead(s.Created, s.Target) }
 
 // MinSize returns the minimum number of instances that a desired group must have. It uses the value in AWS unless the plan

@@ -21,8 +21,8 @@ type State string
 const (
 	// Done means that the step is finished: AWS has the desired state.
 	Done State = "done"
-	// Waiting means that the step is not finished, and that a later reconcile continues it. It waits for a gate, for AWS, or
-	// for an earlier step.
+	// Waiting means that the step is not finished, and that a later reconcile continues it. It waits for a safety check, for AWS,
+	// or for an earlier step.
 	Waiting State = "waiting"
 	// Failed means that AWS rejected a call or did not answer. An operator may have to act.
 	Failed State = "failed"
@@ -35,9 +35,11 @@ type Outcome struct {
 	State  State
 	// Reason says why the step is not done.
 	Reason condition.Condition
-	// BlockedBy is the unfinished earlier step that kept this one from running, if any. See also [order.Step.Early].
+	// BlockedBy is the unfinished earlier step that kept this one from running, if any. The part of this step that removes no
+	// capacity may have run anyway.
 	BlockedBy topology.Ref
-	// Verdict is the quorum gate's answer, or nil if the step did not ask the gate.
+	// Verdict is the answer of the quorum gate, the check before a control-plane node is taken out of service. It is nil if the
+	// step did not ask.
 	Verdict *quorum.Verdict
 	// Zone is set if the step takes control-plane instances in that zone out of service.
 	Zone string
@@ -63,17 +65,17 @@ type Report struct {
 	Repairs []controlplane.Repair
 	// Maintenance is what was done to free space in etcd. It does not affect [Report.State]; a NOSPACE alarm is among the Repairs.
 	Maintenance controlplane.Maintenance
-	// Halted means that a rollout has halted. No group rolls until an author commits a fix or confirms a retry.
+	// Halted means that a rollout has failed and stopped. No group rolls until an author commits a fix or confirms a retry.
 	Halted bool
 	// Superseded means that an author has committed a fix or confirmed a retry, but the new manifests may not proceed yet.
 	Superseded bool
-	// Recovering means that a restore is in progress, or that the plan is refused while an earlier rollout or repair has not
-	// reached a safe point yet.
+	// Recovering means that a restore is in progress, or that the plan is refused while an earlier rollout or repair is still in
+	// progress.
 	Recovering bool
 	// Paused is the reason why no step of the plan was started. It is zero if steps could start.
 	Paused   condition.Condition
 	Outcomes []Outcome
-	// Etcd has the quorum and the margin of each etcd cluster before the first step. It is empty if etcd was not probed.
+	// Etcd has the quorum and the vote counts of each etcd cluster before the first step. It is empty if etcd was not probed.
 	Etcd []quorum.Verdict
 	// Status is the state of the control plane before the first step. It is nil if there is none, or it could not be observed.
 	Status *controlplane.Status
@@ -86,7 +88,7 @@ type Report struct {
 }
 
 // State returns the state of the whole reconcile: the worst state among its steps and repairs. It is at best [Waiting] while
-// anything is settling or being repaired.
+// anything is not ready yet or is being repaired.
 func (r Report) State() State {
 	switch {
 	case r.Has(Failed) || slices.ContainsFunc(r.Repairs, func(m controlplane.Repair) bool { return m.Err != nil }):

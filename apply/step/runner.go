@@ -30,8 +30,9 @@ const (
 type Runner struct {
 	// Apply applies a step whose dependencies are done. It returns nil, a [*condition.WaitError] or a failure.
 	Apply func(ctx context.Context, s order.Step, out *Outcome) error
-	// ApplyEarly applies the part of a step that need not wait for earlier steps; see [order.Step.Early]. ready is true if the
-	// step's prerequisites are done. complete is true if nothing is left for Apply to do.
+	// ApplyEarly applies the part of a step that removes no capacity, and so need not wait for earlier steps. ready is true if
+	// the steps that prepare its group's network, launch template and files are done. complete is true if nothing is left for
+	// Apply to do.
 	ApplyEarly func(ctx context.Context, s order.Step, ready bool, out *Outcome) (complete bool, err error)
 	// Changed is called after a step has changed something.
 	Changed func()

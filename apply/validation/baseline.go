@@ -92,7 +92,7 @@ func baselineKeys(pod kube.Pod, m topology.Instance) []string {
 	return keys
 }
 
-// splitFailures separates regressions from the failures that existed before the rollout.
+// splitFailures separates regressions, the failures that are new, from the failures that existed before the rollout.
 func (b Baseline) splitFailures(failures []health.Failure) (regressions, known []health.Failure) {
 	counts := map[string]int{}
 	for _, f := range failures {

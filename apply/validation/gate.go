@@ -23,7 +23,7 @@ func (t *Tracker) MayReplace(group topology.Ref, id string, drains bool) conditi
 		return waits[0]
 	}
 	if t.isFromEarlierCommit(m) && len(t.problems) > 0 {
-		return condition.Condition{} // replacing it may be the fix, and no canary can succeed until the fix is complete
+		return condition.Condition{} // replacing it may be the fix, and no new node can prove healthy until the fix is complete
 	}
 	if wait := t.awaitOtherGroups(g); wait.Code != "" {
 		return wait
@@ -77,14 +77,15 @@ func (t *Tracker) replacementBlockers(m topology.Instance) []condition.Condition
 		case id == m.ID && (w.Problem.Node || t.isUnvalidated(id)):
 			return false // an unready instance does not block its own replacement
 		case other.Role == topology.Worker && w.Problem.Node && isolated:
-			return false // its group's budget counts it as unavailable
+			return false // it counts against its group's maxUnavailable
 		}
 		return !t.isBootingWorker(id)
 	})
 }
 
-// isBootingWorker reports whether the instance is a new worker that is not validated yet, and is within its time limit. On a
-// cluster with an autoscaler there always is one, so it must not block a rollout.
+// isBootingWorker reports whether the instance is a new worker that is still within its time limit, and is not validated yet: it
+// has not been seen healthy several times in a row. On a cluster with an autoscaler there always is one, so it must not block a
+// rollout.
 func (t *Tracker) isBootingWorker(id string) bool {
 	return t.isUnvalidated(id) && t.instances[id].Role == topology.Worker && !t.isOverdue(id)
 }
@@ -105,7 +106,8 @@ func (t *Tracker) workerFailuresAreIsolated() bool {
 	return failed <= max(1, workers/20) && failed < workers
 }
 
-// describeWatches returns a condition for each watch that include selects, most urgent first.
+// describeWatches returns a condition for each watch that include selects, most urgent first. A watch tracks one subject (an
+// instance, workload, addon or check) that is new or has failed, until it is healthy.
 func (t *Tracker) describeWatches(include func(id string, w *Watch) bool) []condition.Condition {
 	var waits []condition.Condition
 	for _, id := range slices.Sorted(maps.Keys(t.Record.Watches)) {
@@ -173,8 +175,8 @@ func (t *Tracker) HasFailingPod(group topology.Ref) bool {
 	return false
 }
 
-// awaitCanary returns a wait for every replacement in a role except the first, until that canary has succeeded. The canary's
-// own group may launch more instances meanwhile, but may not drain any.
+// awaitCanary returns a wait for every replacement in a role except the first, until that first one, the canary, has stayed
+// healthy for the configured time. The canary's own group may launch more instances meanwhile, but may not drain any.
 func (t *Tracker) awaitCanary(g Group, id string, drains bool) condition.Condition {
 	c := t.Record.Canaries[g.Role]
 	if c == nil {
@@ -225,7 +227,8 @@ func (t *Tracker) IsGroupValidated(ref topology.Ref) bool {
 // problem is within its time limit.
 func (t *Tracker) OverdueCause(group topology.Ref) Cause { return t.overdue[group] }
 
-// HaltCause returns the validation failure that halted a group's rollout. It is zero if the rollout halted for another reason.
+// HaltCause returns the problem of a node, pod or check that halted (stopped) a group's rollout. It is zero if the rollout halted
+// for another reason.
 func (t *Tracker) HaltCause(group topology.Ref) Cause { return t.Record.Causes[group] }
 
 // WaitReasons returns what keeps a rollout whose plan has been applied from being complete.
@@ -248,8 +251,8 @@ func (t *Tracker) WaitReasons() []condition.Condition {
 	return slices.DeleteFunc(waits, func(c condition.Condition) bool { return c.Code == "" })
 }
 
-// Finish marks the rollout as complete, and keeps only its digest and baseline. Call it when the plan is empty and there is
-// nothing to wait for.
+// Finish marks the rollout as complete, and keeps only its hash and its baseline, the state of the cluster before it began. Call
+// it when the plan is empty and there is nothing to wait for.
 func (t *Tracker) Finish() {
 	t.Record = Record{Digest: t.Record.Digest, Baseline: t.Record.Baseline}
 }

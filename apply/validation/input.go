@@ -25,7 +25,7 @@ type Input struct {
 	Confirmations confirm.Scope
 	// Digest is a hash of the desired launch templates and addons.
 	Digest string
-	// Retries is set if a halt has just ended.
+	// Retries is set if a commit or a confirmed retry has just ended the halt of a failed rollout.
 	Retries bool
 	// AppliesPlan is set if the plan is being applied, and HasChanges if the plan is not empty. Without AppliesPlan, no rollout begins
 	// or ends, and Checks, Bake and WantedAddons are not read.
@@ -57,7 +57,8 @@ type Group struct {
 	Parallel int
 	// ReplacesInstances is set if the plan drains and replaces instances of the group.
 	ReplacesInstances bool
-	// RolloutStarted is set from the start of the group's rollout until it is validated. Halted is set if that rollout has halted.
+	// RolloutStarted is set from the start of the group's rollout until it has proven healthy. Halted is set if that rollout has
+	// failed and stopped.
 	RolloutStarted, Halted bool
 }
 
@@ -89,11 +90,11 @@ const (
 	Failing
 )
 
-// bakeSubject is the value of quorate.dev/ignore-health that skips the bake time. It is needed because shortening the bake
-// time in quorate.yaml does not affect a change in progress.
+// bakeSubject is the value of quorate.dev/ignore-health that skips the bake time, [Checks.Bake]. It is needed because shortening
+// the bake time in quorate.yaml does not affect a change in progress.
 const bakeSubject = "bake"
 
-// Prefixes of the subjects that are neither instances nor workloads.
+// Prefixes of the keys under which the health of checks, addons and evicted pods is tracked. Instances and workloads have none.
 const (
 	checkPrefix   = "check/"
 	addonPrefix   = "addon/"

@@ -10,12 +10,14 @@ import (
 // A Record is the persistent state of a cluster's latest rollout. It is stored as JSON. The zero value means that there has
 // been no rollout.
 type Record struct {
-	// Active is set from the first change until the cluster matches the manifests and has no regression. A halt or another
-	// commit does not clear it, so the damage of a failed rollout never becomes part of a baseline.
+	// Active is set from the first change until the cluster matches the manifests and nothing is less healthy than before. A
+	// failure or another commit does not clear it, so the damage of a failed rollout never becomes part of a baseline, the state
+	// that later health is compared with.
 	Active bool `json:"active,omitempty"`
-	// Digest is the [Input.Digest] of the current attempt.
+	// Digest is the hash of the launch templates and addons that the rollout currently installs.
 	Digest string `json:"digest,omitempty"`
-	// Baseline is kept after the rollout, because promotion and soak also compare with it.
+	// Baseline is kept after the rollout, because a change must stay healthy compared with it before it goes on to the next
+	// environment.
 	Baseline Baseline `json:"baseline"`
 	// Validated has the IDs of the new instances that have been healthy for [requiredSuccesses] observations in a row.
 	Validated map[string]bool `json:"validated,omitempty"`
@@ -27,13 +29,14 @@ type Record struct {
 	Addons map[string]Addon `json:"addons,omitempty"`
 	// Groups has the size that each rolled group had before its instances were replaced.
 	Groups map[topology.Ref]int `json:"groups,omitempty"`
-	// Canaries has the canary of each role whose first node has been drained.
+	// Canaries has the first node replacement of each role, from the start of its drain.
 	Canaries map[topology.Role]*Canary `json:"canaries,omitempty"`
-	// Bake is [Checks.Bake] of the last reconcile that had the repository's rules.
+	// Bake is how long everything must stay healthy after the first node of a role is replaced. It comes from the last reconcile
+	// that applied the plan.
 	Bake time.Duration `json:"bake,omitempty"`
 	// Removal tracks the nodes that are removed other than by a rollout of their group.
 	Removal Removal `json:"removal,omitzero"`
-	// Causes has the reason why each halted group rolls back.
+	// Causes has the reason why each group whose rollout has failed (halted) rolls back.
 	Causes map[topology.Ref]Cause `json:"causes,omitempty"`
 }
 

@@ -16,14 +16,15 @@ import (
 // A Removal tracks a scale-down, the deletion of a group, or a rollback. These may continue while the cluster is unhealthy,
 // because they can be the fix. They halt only if they would leave a workload with no node to run on.
 type Removal struct {
-	// Capacity is the [Input.Capacity] of the current attempt.
+	// Capacity is a hash of the desired launch templates, addons, group sizes and zones. A new value starts a new attempt.
 	Capacity string `json:"capacity,omitempty"`
 	// Drains is keyed by instance ID. An entry is kept until the evicted pods of its instance run elsewhere.
 	Drains map[string]*Drain `json:"drains,omitempty"`
 	// Ready has the number of ready pods that each evicted workload had before its first drain. It is kept when a drain is
 	// abandoned, so that the next drain does not treat the reduced number as normal.
 	Ready map[string]int `json:"ready,omitempty"`
-	// HaltedWith is the highest number of remaining Ready nodes at which the removal has halted for a stranded pod.
+	// HaltedWith is the highest number of remaining Ready nodes at which the removal has halted for a stranded pod: an evicted
+	// pod that does not run again.
 	HaltedWith int `json:"haltedWith,omitempty"`
 	// ShortSince is when the removal began to wait for the remaining groups.
 	ShortSince time.Time   `json:"shortSince,omitzero"`
@@ -51,7 +52,7 @@ type RemovalHalt struct {
 	Workload string `json:"workload,omitempty"`
 }
 
-// ConfirmationRequest returns the confirmation that ends the halt. halted is false if the removal has not halted.
+// ConfirmationRequest returns what a user must confirm to end the halt. halted is false if the removal has not halted.
 func (r Removal) ConfirmationRequest(scope confirm.Scope) (request confirm.Request, halted bool) {
 	if r.Halt.At.IsZero() {
 		return confirm.Request{}, false
@@ -89,7 +90,8 @@ func (t *Tracker) updateRemoval() {
 	maps.DeleteFunc(r.Ready, func(workload string, _ int) bool { return !t.isBeingMoved(workload) && !t.isFailing(workload) })
 }
 
-// adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus.
+// adoptDrains records the drains that a rollout began, on nodes that a later commit has made surplus: they are now removed
+// without a replacement.
 func (t *Tracker) adoptDrains() {
 	before := map[string]int{}
 	for _, pod := range t.in.Pods {

@@ -12,16 +12,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Tracker is a [Record] that has been updated with one observation. It is not safe for concurrent use.
+// A Tracker is the stored state of a rollout, updated with one observation of the cluster. It tracks subjects: instances,
+// workloads, addons and checks. It is not safe for concurrent use.
 type Tracker struct {
 	// Record is to be stored before anything is changed, and again after [Tracker.RecordDrain] and [Tracker.Finish].
 	Record Record
 
 	in        Input
 	instances map[string]topology.Instance // the cluster's member instances, by ID
-	// problems has the regressions of this observation, by subject.
+	// problems has the regressions of this observation, by subject: the failures that did not exist before the rollout.
 	problems map[string]Problem
-	// warnings describes the failures that are already in the baseline.
+	// warnings describes the failures that are in the baseline, the state of the cluster before the rollout.
 	warnings []string
 	// overdue has, by group, the problem that has exceeded its time limit.
 	overdue map[topology.Ref]Cause
@@ -120,7 +121,8 @@ func (t *Tracker) Suspend(why error) {
 	t.restartTimers(func(string) bool { return true })
 }
 
-// restartTimers restarts the time limits of the matching watches and of all drains.
+// restartTimers restarts the time limits of all drains and of the matching watches. A watch tracks a subject that is new or has
+// failed, until it is healthy.
 func (t *Tracker) restartTimers(matches func(id string) bool) {
 	for id, w := range t.Record.Watches {
 		if matches(id) {
@@ -265,7 +267,8 @@ func (t *Tracker) findCheckProblems() {
 	}
 }
 
-// isUnvalidated reports whether an instance was launched during the rollout, and is not validated yet.
+// isUnvalidated reports whether an instance was launched during the rollout, and has not yet been seen healthy
+// [requiredSuccesses] times in a row.
 func (t *Tracker) isUnvalidated(id string) bool {
 	_, exists := t.instances[id]
 	return exists && !t.Record.Baseline.Instances[id] && !t.Record.Validated[id]
@@ -336,7 +339,7 @@ func (t *Tracker) controllersOn(matches func(kube.Node) bool) map[string]bool {
 }
 
 // RecordDrain records the ready pods of each controller on an instance that is about to be drained and replaced. The first
-// instance of a role to be drained becomes its canary.
+// instance of a role to be drained becomes its canary: no other is drained until its replacement has proven healthy.
 func (t *Tracker) RecordDrain(id string) {
 	r := &t.Record
 	m := t.instances[id]
@@ -367,7 +370,8 @@ func (t *Tracker) findGroup(ref topology.Ref) Group {
 	return Group{Limit: topology.DefaultReadyWithin}
 }
 
-// updateCanaries advances the bake time of each canary whose replacement is healthy, and resets it for the others.
+// updateCanaries counts how long each canary's replacement has been healthy, and resets that time if it is not. The canary
+// succeeds once the time reaches the configured bake time.
 func (t *Tracker) updateCanaries() {
 	if !t.in.AppliesPlan && t.Record.Bake > 0 {
 		return // the checks are not evaluated
@@ -418,8 +422,8 @@ func (t *Tracker) isOverdue(id string) bool {
 	return t.in.At.After(until)
 }
 
-// findCauses finds, for each rolling group, the overdue problem that should halt it. A group that has halted keeps its
-// recorded cause.
+// findCauses finds, for each rolling group, the overdue problem that should halt (stop) its rollout. A group that has halted
+// keeps its recorded cause.
 func (t *Tracker) findCauses() {
 	for _, g := range t.in.Groups {
 		if !g.RolloutStarted {

@@ -102,7 +102,8 @@ func (a *applyOptions) createService(accessConfig access.Config) error {
 	return err
 }
 
-// applyCluster takes the cluster's lease, prints the plan, asks for confirmation, and reconciles until the cluster has converged.
+// applyCluster takes the cluster's lease (its lock in the state store), prints the plan, asks for confirmation, and reconciles
+// until AWS matches the manifests.
 func (a *applyOptions) applyCluster(ctx context.Context) error {
 	session, err := a.service.OpenSession(ctx, a.cluster)
 	if errors.Is(err, lease.ErrHeld) {
@@ -184,7 +185,8 @@ func addConfirmFlag(c *cobra.Command, ids *[]string) {
 	c.Flags().StringSliceVar(ids, "confirm", nil, "confirm one action by the `ID` that the plan prints, as quorate.dev/confirm does; can be repeated")
 }
 
-// withConfirmations returns a copy of c that is confirmed for ids, as if they were in quorate.dev/confirm.
+// withConfirmations returns a copy of c with ids added, as if they were in the annotation quorate.dev/confirm. Each ID
+// approves one risky action that a plan has printed.
 func withConfirmations(c desired.Cluster, ids []string) desired.Cluster {
 	c.Policy.Confirm = slices.Concat(c.Policy.Confirm, ids)
 	return c
@@ -239,7 +241,7 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 			return result, explainAWSError(result.Err)
 		case result.Status.Applied:
 			return result, nil
-		case !result.Status.Operation.InFlight: // while in flight, even a refused plan must bring its rollout to a safe point
+		case !result.Status.Operation.InFlight: // a started node replacement must go on, even if the plan is refused
 			return result, describeStop(result)
 		}
 		why := result.Status.SyncReason()
@@ -257,7 +259,8 @@ func (a *applyOptions) reconcileUntilDone(ctx context.Context, session *sync.Ses
 	}
 }
 
-// describeStop returns the error for a reconcile that ended with changes left, but with no operation in flight.
+// describeStop returns the error for a reconcile that ended with changes left, but with no started operation for the next
+// reconcile to continue.
 func describeStop(result reconcile.Result) error {
 	switch {
 	case result.Status.Sync == status.Paused:

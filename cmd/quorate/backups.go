@@ -69,7 +69,7 @@ type backupList struct {
 	Restore *restoreOffer `json:"restore,omitempty"`
 }
 
-// A restoreOffer has the confirmation IDs that a user needs to restore one backup of etcd main.
+// A restoreOffer has the IDs that a user must put into --confirm or quorate.dev/confirm to restore one backup of etcd main.
 type restoreOffer struct {
 	Backup        string            `json:"backup"`
 	Confirmations []confirm.Request `json:"confirmations"`

@@ -48,8 +48,8 @@ func findManifest(ctx context.Context, cluster string, paths []string) (found ma
 	return found, nil
 }
 
-// readIfMentions returns the content of file if it contains the cluster's name, and nil otherwise. For a template configuration,
-// it returns the expanded templates.
+// readIfMentions returns the content of file if it contains the cluster's name, and nil otherwise. For a
+// quorate-template.yaml, it returns the manifests that kops generates from the templates named there.
 func readIfMentions(ctx context.Context, cluster, file string) []byte {
 	data, _ := os.ReadFile(file) // an unreadable file is skipped
 	if !strings.Contains(string(data), cluster) {

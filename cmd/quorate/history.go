@@ -193,7 +193,7 @@ func describeEntry(e audit.Entry) string {
 	return strings.Join(slices.DeleteFunc(append(parts, e.PullRequest), func(part string) bool { return part == "" }), "; ")
 }
 
-// formatStep returns one indented line with a step's result, its quorum check and its AWS request IDs.
+// formatStep returns one indented line with a step's result, its check of etcd quorum and its AWS request IDs.
 func formatStep(s audit.Step) string {
 	parts := []string{fmt.Sprintf("    %s %s: %s", s.Effect, s.Ref, s.State)}
 	if s.Reason != "" {

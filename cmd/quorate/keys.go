@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A storeEditFunc changes keys or secrets in a cluster's state store. choice is the command's first argument. It needs no lease:
-// like a commit, it only changes the desired state, which a later reconcile applies.
+// A storeEditFunc changes keys or secrets in a cluster's state store. choice is the command's first argument. It does not need
+// to lock the cluster: like a commit, it only changes the desired state, which a later reconcile applies.
 type storeEditFunc func(ctx context.Context, choice string, cluster desired.Cluster, stores *kopsstore.Buckets) error
 
 // configureStoreEdit makes c take one of choices as its first argument, followed by the paths of one cluster's manifests, and call

@@ -21,7 +21,8 @@ const (
 	exitFailure = 1
 	// exitChanges means that a plan has changes, as with terraform plan -detailed-exitcode.
 	exitChanges = 2
-	// exitUsage means an invalid command line or manifest. Only commands with [usageExitAnnotation] use it.
+	// exitUsage means an invalid command line or manifest. Only the commands whose exit code 1 means that a cluster has a
+	// problem use it, such as check.
 	exitUsage = 2
 )
 

@@ -18,7 +18,7 @@ import (
 // localManifests are the manifests under the paths of a command line, parsed in the same way as the service parses a commit.
 type localManifests struct {
 	units    map[string]manifests.Unit
-	clusters []desired.Cluster // of the units without errors
+	clusters []desired.Cluster // only those whose files have no errors
 	problems []desired.Problem
 	rules    []gitrepo.File // the quorate.yaml files
 }
@@ -41,8 +41,8 @@ func readManifests(ctx context.Context, store string, judge desired.ValidateFunc
 	return m, nil
 }
 
-// withKops calls build with a judge that validates clusters by running kops offline. If renderAll is set, kops runs for every
-// cluster, and its output is added to the cluster. Otherwise it runs only for clusters that already have an error.
+// withKops calls build with a function that validates clusters by running kops offline. If renderAll is set, kops runs for
+// every cluster, and its output is added to the cluster. Otherwise it runs only for clusters that already have an error.
 func withKops(ctx context.Context, renderAll bool, build func(desired.ValidateFunc) error) error {
 	kops, err := access.NewOfflineRenderer()
 	if err != nil {

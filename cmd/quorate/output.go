@@ -60,7 +60,7 @@ var effectColors = map[diff.Effect]color.Attribute{
 	diff.Replace: color.FgMagenta, diff.Delete: color.FgRed, diff.Retire: color.FgRed, diff.Forbid: color.FgHiRed,
 }
 
-// effectPainter returns a painter that colours each line of a plan by its effect.
+// effectPainter returns a function that colours each line of a plan by its kind of change, such as create or delete.
 func effectPainter(c *cobra.Command) render.Painter {
 	return func(effect diff.Effect, text string) string { return colorize(c, effectColors[effect], text) }
 }

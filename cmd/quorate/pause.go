@@ -196,8 +196,9 @@ func callerIdentity(ctx context.Context, provider *access.Provider, region strin
 	return fmt.Sprintf("%s@%s, AWS identity unknown", name, access.Identity("").Host)
 }
 
-// reportRemainingBlockers is called after a resume. It warns of a requested restore that may now begin. It fails if a rollout has
-// halted, or if quorate.dev/paused is set in the local or the last accepted manifest.
+// reportRemainingBlockers is called after a resume. It warns of a requested restore that may now begin. It fails if a rollout
+// has stopped after making something unhealthy, or if quorate.dev/paused is set in the local manifest or in the last one that
+// Quorate accepted.
 func (c locatedCluster) reportRemainingBlockers(ctx context.Context, out io.Writer) error {
 	accepted, _, err := reconcile.AcceptedSettings(ctx, c.store)
 	if accepted.WaitingRestore != "" {

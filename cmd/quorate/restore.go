@@ -75,8 +75,9 @@ again, or leave the rest to the service.`,
 	return c
 }
 
-// startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the confirmation ID,
-// even with an error, if the restore may be recorded in the state store. Otherwise the ID is empty.
+// startRestore plans, confirms and queues a restore, or finds the same one already in progress. It returns the ID by which the
+// operator confirmed the restore, even with an error, if the restore may be recorded in the state store. Otherwise the ID is
+// empty.
 func (a *applyOptions) startRestore(ctx context.Context, planner reconcile.Planner) (string, error) {
 	last, err := planner.LoadLastRestore(ctx, a.cluster)
 	if err != nil {
@@ -135,8 +136,8 @@ func (a *applyOptions) planConfirmedRestore(ctx context.Context, planner reconci
 	return planned, listRestoreRequests(planned)[0].ID, nil
 }
 
-// listRestoreRequests returns the plan's confirmation requests for a restore. There is at least one if the plan asks for a
-// restore and is not refused, and two if it is unknown whether etcd has quorum.
+// listRestoreRequests returns the plan's requests for the operator to confirm an etcd restore, each with its ID. There is at
+// least one if the plan asks for a restore and is not refused, and two if it is unknown whether etcd has quorum.
 func listRestoreRequests(p reconcile.Planned) []confirm.Request {
 	return slices.DeleteFunc(slices.Clone(p.Confirmations()), func(r confirm.Request) bool {
 		return r.Action != confirm.Restore && r.Action != confirm.Overwrite
@@ -184,8 +185,8 @@ func (a *applyOptions) cancelRestore(ctx context.Context, planner reconcile.Plan
 	return cause
 }
 
-// followRestore runs the restore if it can take the cluster's lease. While another process holds the lease, it prints that
-// process's progress.
+// followRestore runs the restore if it can take the cluster's lease (its lock in the state store). While another process holds
+// the lease, it prints that process's progress.
 func (a *applyOptions) followRestore(ctx context.Context, planner reconcile.Planner, id string) error {
 	for printedPhase := restore.Phase(""); ctx.Err() == nil; sleep(ctx, a.interval) {
 		session, leaseErr := a.service.OpenSession(ctx, a.cluster)

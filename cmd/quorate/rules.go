@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/sync/git/signature"
 )
 
-// checkRules returns the problems of quorate.yaml files: invalid rules or signing keys, and rules that match none of the clusters.
+// checkRules returns the problems of quorate.yaml files: invalid rules or signing keys, and environments that match none of
+// the clusters.
 func checkRules(files []gitrepo.File, clusters []desired.Cluster) (problems []desired.Problem) {
 	for _, f := range files {
 		parsed, fileProblems := rules.Read(f.Data)

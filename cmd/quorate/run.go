@@ -142,8 +142,8 @@ func addRateLimitFlag(c *cobra.Command) *float64 {
 	return share
 }
 
-// checkPlanRoles fails if --plan-role-arn is set, but a cluster in roles has no plan role of its own. Pull requests for that
-// cluster would otherwise be planned with a role that can write.
+// checkPlanRoles fails if --plan-role-arn is set, but a cluster with its own IAM role in roles has no --plan-cluster-role-arn.
+// Pull requests for that cluster would otherwise be planned with a role that can write.
 func checkPlanRoles(roles map[string]string, plans sync.PullRequestConfig) error {
 	for cluster := range roles {
 		if plans.Role != "" && plans.Roles[cluster] == "" {

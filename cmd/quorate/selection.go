@@ -24,8 +24,9 @@ type selection struct {
 	paths       []string
 	// renderOffline runs kops on every cluster without AWS, and adds its output to the cluster.
 	renderOffline bool
-	// healthAccess is set by the commands that only report health. They use it to load the last accepted settings of
-	// clusters that have no valid manifests.
+	// healthAccess is set by the commands that only report health. For a cluster without valid manifests, they use it to load
+	// the last accepted settings: those that Quorate saved in the state store from the last manifests that it allowed to be
+	// applied.
 	healthAccess func() *access.Provider
 }
 

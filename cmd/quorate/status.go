@@ -81,12 +81,12 @@ Exits 1 if a cluster is Degraded, Down or Unknown, unless that is planned. With
 	return c
 }
 
-// isUnhealthy reports whether a cluster's health needs attention, or cannot be observed for lack of credentials.
+// isUnhealthy reports whether a cluster is unexpectedly not healthy, or cannot be observed for lack of credentials.
 func isUnhealthy(s status.Status) bool {
 	return s.Health.NeedsAttention() || s.Health.WorstFinding().Code == condition.HealthNoAccess
 }
 
-// isReady reports whether a cluster is synced, and either healthy or stopped on purpose. --wait waits for this.
+// isReady reports whether a cluster matches its manifests, and is either healthy or stopped on purpose. --wait waits for this.
 func isReady(s status.Status) bool {
 	return s.Sync == status.Synced && (s.Health.IsSteady() || s.Health.WorstFinding().Code == condition.ClusterStopped)
 }

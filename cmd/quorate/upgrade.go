@@ -97,7 +97,8 @@ func (u *upgradeOptions) run(ctx context.Context, c *cobra.Command) error {
 	return nil
 }
 
-// openEditor returns an editor for the whole Git working copy, because the selected clusters may share files with other clusters.
+// openEditor returns an editor of manifest files that covers the whole Git working copy, because the selected clusters may
+// share files with other clusters.
 func (u *upgradeOptions) openEditor(ctx context.Context) (upgrade.Editor, error) {
 	editor := upgrade.Editor{Reader: &manifests.Reader{Expand: access.ExpandTemplates(ctx)}, Store: resolveStateStore(u.store, u.paths[0])}
 	paths := slices.Clone(u.paths)

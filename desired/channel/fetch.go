@@ -23,7 +23,7 @@ const (
 	// None is the value of spec.channel that turns the channel off.
 	None = "none"
 
-	// publishedPathPrefix is the path below which a simulated region serves copies of public files, as HOST/PATH.
+	// publishedPathPrefix is the path below which Quorate's AWS simulator serves copies of public files, as HOST/PATH.
 	publishedPathPrefix = "/_published/"
 	// maxSize is in bytes. kops's stable channel has about 12 KiB.
 	maxSize      = 256 << 10
@@ -63,9 +63,9 @@ func (fetch Fetch) Load(ctx context.Context, location string) (Channel, error) {
 	return Parse(text)
 }
 
-// NewFetcher returns a [Fetch] that does not cache. Because the URL comes from a manifest, it only contacts [Host] over HTTPS
-// and the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If region is not empty, it is the
-// endpoint of a simulated region (AWS_ENDPOINT_URL), which is tried first.
+// NewFetcher returns a [Fetch] that does not cache. Because the URL comes from a manifest, it only contacts [Host] over HTTPS and
+// the hosts that the operator allows (QUORATE_CHECKSUM_HOSTS), also for redirects. If region is not empty, it is the endpoint of
+// the AWS simulator (AWS_ENDPOINT_URL), which is tried first.
 func NewFetcher(region string, hosts ...string) Fetch {
 	client := &http.Client{Timeout: timeout, CheckRedirect: func(next *http.Request, via []*http.Request) error {
 		if len(via) > maxRedirects {
@@ -81,7 +81,7 @@ func NewFetcher(region string, hosts ...string) Fetch {
 		if err := checkAllowed(u, hosts); err != nil {
 			return "", fmt.Errorf("fetch the channel %s: %w", u.Redacted(), err)
 		}
-		// A path with ".." could reach other endpoints of the simulated region.
+		// A path with ".." could reach other endpoints of the simulator.
 		if region != "" && !strings.Contains(u.Path, "..") {
 			if text, err := downloadChannel(ctx, client, strings.TrimRight(region, "/")+publishedPathPrefix+u.Host+u.EscapedPath()); err == nil {
 				return text, nil

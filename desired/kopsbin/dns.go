@@ -3,7 +3,7 @@ package kopsbin
 import "golang.org/x/net/dns/dnsmessage"
 
 // answerDNS answers every NS query with a dummy name server, and every other query with NXDOMAIN. kops rejects a cluster with a
-// public zone unless it finds NS records for the zone. That is the only lookup that bypasses the proxy.
+// public zone unless it finds NS records for the zone. That is the only lookup that bypasses the HTTP proxy of kops's sandbox.
 func answerDNS(query []byte) []byte {
 	var message dnsmessage.Message
 	if message.Unpack(query) != nil || len(message.Questions) != 1 {

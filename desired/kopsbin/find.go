@@ -43,8 +43,8 @@ type Binary struct {
 	// Digest is the SHA-256 of the file, in hex.
 	Digest string
 
-	// pinnedFingerprint is the [fileFingerprint] from when the digest was checked against the allow-list, or empty if there is
-	// no allow-list. If the file has changed since, it is not run.
+	// pinnedFingerprint is a hash of the file's path and metadata ([fileFingerprint]) from when the digest was checked against
+	// the allow-list, or empty if there is no allow-list. If the file has changed since, it is not run.
 	pinnedFingerprint string
 }
 

@@ -112,7 +112,7 @@ func (f *Finder) loadVersion(ctx context.Context, binary Binary) (string, error)
 		return "", err
 	}
 	defer w.Close()
-	// Do not wait for a slot: this runs once per binary, and other callers are waiting for the result.
+	// Bypass the limit on concurrent kops processes: this runs once per binary, and other callers are waiting for the result.
 	out, err := w.runInSandbox(ctx, sandbox.Limits{CPUTime: 10 * time.Second, WallTime: time.Minute}, "version", "--short")
 	version := strings.TrimSpace(string(out.Stdout))
 	if err == nil && !versionPattern.MatchString(version) {

@@ -27,7 +27,7 @@ type Workspace struct {
 	Network http.Handler
 	// Log, if set, gets a copy of kops's standard error as it is written.
 	Log io.Writer
-	// Timeout limits each run, not counting the wait for a free slot. Zero means the sandbox's default.
+	// Timeout limits each run, not counting the wait for other kops processes to finish. Zero means the sandbox's default.
 	Timeout time.Duration
 
 	binary Binary
@@ -79,8 +79,8 @@ type ExitError struct {
 
 func (e ExitError) Error() string { return e.Message }
 
-// Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError]. It first waits for a
-// free slot if too many kops processes are running; see [MaxProcesses] and [ForPullRequest].
+// Run runs kops in the workspace. If kops exits with an error, Run returns the output and an [ExitError]. It first waits if too
+// many kops processes are running; see [MaxProcesses] and [ForPullRequest].
 func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, error) {
 	release, err := acquireSlot(ctx)
 	if err != nil {
@@ -90,8 +90,8 @@ func (w *Workspace) Run(ctx context.Context, args ...string) (sandbox.Output, er
 	return w.runInSandbox(ctx, sandbox.Limits{WallTime: w.Timeout}, args...)
 }
 
-// runInSandbox runs kops without waiting for a slot. It refuses to run a binary that has changed since its digest was checked
-// against the allow-list.
+// runInSandbox runs kops at once, regardless of how many other kops processes are running. It refuses to run a binary that has
+// changed since its digest was checked against the allow-list.
 func (w *Workspace) runInSandbox(ctx context.Context, limits sandbox.Limits, args ...string) (sandbox.Output, error) {
 	if w.binary.pinnedFingerprint != "" {
 		if current, _ := fileFingerprint(w.binary.Path); current != w.binary.pinnedFingerprint {

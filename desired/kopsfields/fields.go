@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// ErrNoKops wraps the error of [Prober.Find].
+// ErrNoKops means that [Prober.Find] found no kops binary. Find's error is wrapped with it.
 var ErrNoKops = errors.New("no kops to ask about fields")
 
 // A Prober discovers the fields of kops binaries. It is safe for concurrent use.

@@ -57,7 +57,8 @@ type decoder struct {
 	problems      []Problem
 }
 
-// decodeChunk parses a chunk and decodes its documents. It returns false if the file has too many documents to continue.
+// decodeChunk parses a chunk, the text between two "---" markers, and decodes its documents. It returns false if the file has too
+// many documents to continue.
 func (d *decoder) decodeChunk(c chunk) bool {
 	for node, err := range parseDocuments(c.text) { // a chunk has one document, unless it uses the "..." marker
 		if err != nil {

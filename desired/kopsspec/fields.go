@@ -42,8 +42,9 @@ func (f Field) Key() string {
 
 func (f Field) withStep(step string) Field { return append(slices.Clip(f), step) }
 
-// Fields maps [Field.String] to the field's type in one version of kops, for the fields that were probed so far. A type is one
-// of the constants below, or string, bool, duration, quantity, intOrString, float64 or the name of a Go integer type.
+// Fields maps [Field.String] to the field's type in one version of kops, for the fields that were probed so far: tried on that
+// kops with test values, to learn their types from its errors. A type is one of the constants below, or string, bool, duration,
+// quantity, intOrString, float64 or the name of a Go integer type.
 type Fields map[string]string
 
 // The non-scalar types in [Fields].

@@ -41,7 +41,8 @@ func Identify(data []byte) []Identity {
 	return found
 }
 
-// identifyYAML returns the identities of the kops documents in a chunk. ok is false if the chunk cannot be parsed.
+// identifyYAML returns the identities of the kops documents in a chunk, the text between two "---" markers. ok is false if the
+// chunk cannot be parsed.
 func identifyYAML(c chunk) (found []Identity, ok bool) {
 	for node, err := range parseDocuments(c.text) {
 		if err != nil {

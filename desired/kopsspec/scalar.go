@@ -27,7 +27,8 @@ func (c *checker) checkScalar(v *value, s *schema, path string) any {
 	return nil
 }
 
-// parseScalar converts v to a scalar type of [Fields] or to "text", and reports whether v is valid for that type.
+// parseScalar converts v to the named scalar type, such as "string", "duration" or "int32", and reports whether v is valid for
+// that type.
 func (v *value) parseScalar(typ string) (any, bool) {
 	switch typ {
 	case "text": // like "string", but unquoted numbers and booleans are accepted too

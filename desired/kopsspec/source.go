@@ -64,8 +64,8 @@ func (s Source) Problem(severity Severity, path, message string) Problem {
 // and spells some fields differently than v1alpha2.
 var pathNormalizer = strings.NewReplacer("spec.", "", "networking.", "", "cloudprovider.aws.", "", "cloudconfig.", "", "objectmeta", "metadata", "aws", "", ".", "", "[", "", "]", "", `"`, "")
 
-// TranslateKopsPath translates a field path from an error of kops to the YAML path in this document. It translates the longest prefix that
-// the document has, and keeps the rest unchanged.
+// TranslateKopsPath translates a field path from an error of kops to the YAML path in this document. It translates the longest
+// prefix that the document has, and keeps the rest unchanged.
 func (s Source) TranslateKopsPath(path string) string {
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
 		name := pathNormalizer.Replace(strings.ToLower(path[:end]))
@@ -80,8 +80,8 @@ func (s Source) TranslateKopsPath(path string) string {
 
 var quotedText = regexp.MustCompile(`"([^"]+)"`)
 
-// FindQuotedPath returns the YAML path of the first value of the document that a message mentions in double quotes, or "" if there is
-// none. If the value occurs several times, it returns the earliest occurrence.
+// FindQuotedPath returns the YAML path of the first value of the document that a message mentions in double quotes, or "" if
+// there is none. If the value occurs several times, it returns the earliest occurrence.
 func (s Source) FindQuotedPath(message string) string {
 	for _, match := range quotedText.FindAllStringSubmatch(message, -1) {
 		paths := slices.Collect(maps.Keys(s.scalars))

@@ -13,9 +13,9 @@ import (
 // compares every pair of keys in a mapping.
 const maxStrictValues = 20_000
 
-// DecodeStrict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. It makes the same checks as
-// [Decode], but every unknown field is an error, and so is a second document. If section is not empty, only that top-level key
-// is checked, and [Source.Has] reports whether the file has it.
+// DecodeStrict decodes one of Quorate's own files, such as quorate.yaml, into a struct with yaml tags. Like [Decode], it checks
+// size, encoding, syntax and value types, but every unknown field is an error, and so is a second document. If section is not
+// empty, only that top-level key is checked, and [Source.Has] reports whether the file has it.
 func DecodeStrict(file string, data []byte, section string, into any) (Source, []Problem) {
 	c := newChecker(file)
 	c.strict = true

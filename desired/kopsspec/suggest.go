@@ -11,8 +11,8 @@ const maxTypoLength = 64
 // maxTypoEdits is the largest edit distance that is likely to be a typo. Beyond it, an omitted prefix is more likely.
 const maxTypoEdits = 2
 
-// SuggestName returns the known name that was probably meant, and reports whether there is one. A candidate differs from name only
-// in case, by a few edits, or by a prefix that name omits (members for etcdMembers).
+// SuggestName returns the known name that was probably meant, and reports whether there is one. A candidate differs from name
+// only in case, by a few edits, or by a prefix that name omits (members for etcdMembers).
 func SuggestName(name string, known iter.Seq[string]) (string, bool) {
 	if len(name) > maxTypoLength {
 		return "", false

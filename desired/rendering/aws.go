@@ -87,7 +87,8 @@ func (p *proxy) describeAvailabilityZones(url.Values) xmlText {
 	}))
 }
 
-// describeOfferings reports that every zone offers every instance type. The preflight checks the real offerings.
+// describeOfferings reports that every zone offers every instance type. Quorate checks the real offerings separately, before it
+// changes AWS.
 func (p *proxy) describeOfferings(form url.Values) xmlText {
 	return element("reservedInstancesOfferingsSet", elements("item", p.Account.Zones, func(zone string) xmlText {
 		return element("instanceType", form.Get("InstanceType")) + element("availabilityZone", zone)
@@ -119,7 +120,8 @@ func (p *proxy) describeInstanceTypes(form url.Values) xmlText {
 }
 
 // findImage looks up an image by its name in the manifest or by its AMI ID, and records the match in the output. kops resolves
-// owner aliases, so an unknown OWNER/NAME also matches by NAME alone. A sketch gets a placeholder for an unknown image.
+// owner aliases, so an unknown OWNER/NAME also matches by NAME alone. If the request is only for the AWS resources (p.Sketch), an
+// unknown image gets a placeholder.
 func (p *proxy) findImage(name string) (image Image, found bool) {
 	_, withoutOwner, hasOwner := strings.Cut(name, "/")
 	for _, known := range slices.Sorted(maps.Keys(p.Images)) {
@@ -180,8 +182,8 @@ func (p *proxy) describeSubnets(url.Values) xmlText {
 	}))
 }
 
-// describeInternetGateways returns a placeholder gateway. Its ID is not used, because the topology names the gateways of a
-// shared VPC after the VPC.
+// describeInternetGateways returns a placeholder gateway. Its ID is not used, because Quorate names the gateways of a shared VPC
+// after the VPC.
 func (p *proxy) describeInternetGateways(url.Values) xmlText {
 	return element("internetGatewaySet", element("item", element("internetGatewayId", "igw-"+placeholder)))
 }
@@ -222,8 +224,8 @@ func (p *proxy) describeNetworkInterfaces(url.Values) xmlText {
 	}))
 }
 
-// serveRoute53 answers with a single hosted zone that matches the manifest. Whether that zone exists in AWS is checked when the
-// cluster is observed.
+// serveRoute53 answers with a single hosted zone that matches the manifest. Whether that zone exists in AWS is checked later,
+// when Quorate reads the cluster's resources from AWS.
 func (p *proxy) serveRoute53(w http.ResponseWriter, r *http.Request) {
 	cluster := p.job.documents.cluster
 	spec := parseObject(cluster.String()).mapField("spec")

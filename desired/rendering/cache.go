@@ -18,7 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cacheFormat is part of every cache key. Increment it when the proxy's responses or the format of an entry change.
+// cacheFormat is part of every cache key. Increment it when the responses that kops gets from Quorate's fake AWS or the format of
+// an entry change.
 const cacheFormat = 1
 
 const (
@@ -126,7 +127,8 @@ func (c *cache) prune() {
 		c.pruned = time.Now()
 	}
 	c.mu.Unlock()
-	// The file system's clock may differ from this process's. The caller has just written to the directory, so its mtime is "now".
+	// The file system's clock may differ from this process's. The caller has just written to the directory, so its mtime is
+	// "now".
 	dir, err := os.Stat(c.dir)
 	if !due || err != nil {
 		return
@@ -164,7 +166,8 @@ func loadOrRun[T interface{ problems() []Problem }](j *job, command string, key 
 	return output, err
 }
 
-// IsCached reports whether the cache has a rendering of these manifests for the cluster with this configBase.
+// IsCached reports whether the cache has the result of running kops on these manifests (a rendering) for the cluster with this
+// configBase.
 func (r *Renderer) IsCached(configBase string, manifests []string) bool {
 	return len(r.cache.read(normalizeURL(configBase), factsEntry(manifests))) > 0
 }
@@ -203,7 +206,8 @@ func (r *Renderer) Export(configBase string, manifests []string) ([]byte, error)
 
 var entryNamePattern = regexp.MustCompile(`^[a-z]+(-[0-9a-f]{64})?$`)
 
-// maxExportedEntries is more than one rendering uses: two for the manifests, one for the update, and two for the facts.
+// maxExportedEntries is more than one rendering uses: two for the manifests, one for the update, and two for the other inputs,
+// such as the account and the VPC.
 const maxExportedEntries = 8
 
 // Import adds what [Renderer.Export] returned to the cache of the cluster with this configBase.

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// collectResult converts the output of `kops create` and `kops update` to a Result. A sketch gets only the topology.
+// collectResult converts the output of `kops create` and `kops update` to a Result. If the request has Sketch set, the result has
+// only the AWS resources, without files or secrets.
 func (j *job) collectResult(ctx context.Context, created createOutput, output updateOutput) (Result, error) {
 	groups := map[string]string{}
 	for path, text := range created.Files {

@@ -21,7 +21,7 @@ import (
 type downloads struct {
 	// Checksums are by URL.
 	Checksums map[string]string `json:"checksums,omitempty"`
-	// Digests are by [ImageName]. An empty digest means that the image is referenced by its tag.
+	// Digests are by fully qualified image name. An empty digest means that the image is referenced by its tag.
 	Digests map[string]string `json:"digests,omitempty"`
 }
 
@@ -129,7 +129,8 @@ func (p *proxy) serveDigest(w http.ResponseWriter, r *http.Request, image string
 	w.Header().Set("Content-Length", "1")
 }
 
-// resolvePins returns a pin for each image. It queries the registries only for images that are not in [Request.Digests].
+// resolvePins returns the digest of each container image, or why it could not be resolved. It queries the registries only for
+// images that are not in [Request.Digests].
 func (j *job) resolvePins(ctx context.Context, images []string) map[string]Pin {
 	pins := map[string]Pin{}
 	var unknown []string

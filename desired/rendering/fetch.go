@@ -26,15 +26,15 @@ const (
 	maxChecksumBytes = 4 << 10
 )
 
-// PublishedPathPrefix is the URL path below which a simulated region mirrors published files, as HOST/PATH. `quorate sim` uses it to work
-// offline.
+// PublishedPathPrefix is the URL path below which Quorate's AWS simulator mirrors published files, as HOST/PATH. `quorate sim`
+// uses it to work offline.
 const PublishedPathPrefix = "/_published/"
 
 var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}\b`)
 
-// NewChecksumFetcher returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and Kubernetes and
-// extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If region is the endpoint of a simulated
-// region, its mirror is tried first.
+// NewChecksumFetcher returns a Fetch for the checksum files of published binaries. It contacts only the hosts of kops and
+// Kubernetes and extraHosts, and fetches nothing but checksums, because manifests are untrusted input. If region is the endpoint
+// of the AWS simulator, its mirror is tried first.
 func NewChecksumFetcher(region string, extraHosts ...string) Fetch {
 	allowed := slices.Concat(extraHosts, defaultChecksumHosts)
 	client := http.Client{Timeout: fetchTimeout}

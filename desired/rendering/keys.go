@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// Keys runs kops to generate the keysets and secrets in request.Generate, and returns their content by path. They are never written
-// to disk or cached. The request must be a sketch whose Store has none of them.
+// Keys runs kops to generate the keysets and secrets in request.Generate, and returns their content by path. They are never
+// written to disk or cached. The request must have Sketch set, so that placeholders stand in for missing AWS data, and its Store
+// must have none of them.
 func (r *Renderer) Keys(ctx context.Context, version string, request Request) (map[string]string, error) {
 	j, err := r.newJob(ctx, version, request)
 	if err != nil {

@@ -43,8 +43,8 @@ const serviceAccountKeyset = "service-account"
 
 func keysetPath(name string) string { return "pki/private/" + name + "/keyset.yaml" }
 
-// placeholderKey replaces every private key. kops requires a key, but renders only certificates and does not check that they
-// match it. The key is constant, so that the output can be cached. No certificate is issued for it.
+// placeholderKey replaces every private key. kops requires a key, but puts only certificates in its output, and does not check
+// that they match it. The key is constant, so that the output can be cached. No certificate is issued for it.
 var placeholderKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 
 // formatKeyset returns a Keyset document as JSON, with placeholderKey as the private key of each key pair.
@@ -92,8 +92,8 @@ func placeholderKeyset(name string) (string, error) {
 	return formatKeyset(name, "1", []keypair{{ID: "1", Public: certificate}})
 }
 
-// publicKeysets returns a Keyset document for each keyset whose certificates are in [Request.Store], by path. Published keysets
-// take precedence over the nodeup configuration, which lags behind during a rotation.
+// publicKeysets returns a Keyset document for each keyset whose certificates are in [Request.Store], by path. Keysets that the
+// store has as files of their own take precedence over the nodeup configuration, which lags behind during a rotation.
 func publicKeysets(store map[string]string) (map[string]string, error) {
 	keysets, err := keysetsInNodeupConfig(store)
 	if err != nil {
@@ -146,9 +146,9 @@ func keysetsInNodeupConfig(store map[string]string) (map[string]string, error) {
 	return keysets, nil
 }
 
-// parseBundle converts PEM certificates or public keys to key pairs. kops renders only their order and the primary's ID, so the
-// IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have another
-// ID. It returns nil if primary is not a number.
+// parseBundle converts PEM certificates or public keys to key pairs. Only their order and the primary's ID affect kops's output,
+// so the IDs are consecutive and end at primary. Serial numbers cannot serve as IDs, because an imported certificate can have
+// another ID. It returns nil if primary is not a number.
 func parseBundle(bundle, primary string) (keys []keypair, err error) {
 	id, isNumber := new(big.Int).SetString(primary, 10)
 	if !isNumber {

@@ -76,7 +76,7 @@ type documents struct {
 	others []object
 
 	configBase     string
-	externalStores map[string]string // URLs of a separate keyStore and secretStore; see [topology.StoreURL]
+	externalStores map[string]string // URLs of a separate keyStore and secretStore, under "pki" and "secrets"
 }
 
 // normalizeURL removes trailing slashes, and turns memfs:// into s3://. kops's own examples use memfs://, but its binary cannot.

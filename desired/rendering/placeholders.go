@@ -36,8 +36,8 @@ var envPlaceholders = map[string]string{
 
 var loopbackOrigin = regexp.MustCompile(`^https?://(localhost|127(\.\d+){3}|\[::1\])(:\d+)?`)
 
-// loopbackMirror returns the scheme and host of KOPS_BASE_URL if it is a loopback address, and otherwise "". kops would bypass
-// the proxy for such an address.
+// loopbackMirror returns the scheme and host of KOPS_BASE_URL if it is a loopback address, and otherwise "". For such an address,
+// kops would bypass the proxy that answers all its requests.
 func (j *job) loopbackMirror() string {
 	return loopbackOrigin.FindString(j.request.Environment["KOPS_BASE_URL"])
 }

@@ -85,7 +85,8 @@ func (d documents) firstControlPlane() object {
 var selfContainedFields = regexp.MustCompile(`^spec\.(machineType|mixedInstancesPolicy\.instances|(networking\.)?subnets\[)`)
 
 // addGroupProblems appends the common mistakes in groups that kops did not reach, because it stopped at a problem in the Cluster
-// or in another group. It validates them as worker groups of a minimal cluster. It does so only for a sketch.
+// or in another group. It validates them as worker groups of a minimal cluster. It does so only if the request has Sketch set, as
+// it has when manifests are validated.
 func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelImages string) []Problem {
 	if len(problems) == 0 || !j.request.Sketch || len(j.request.Account.Zones) == 0 {
 		return problems
@@ -98,7 +99,7 @@ func (j *job) addGroupProblems(ctx context.Context, problems []Problem, channelI
 	if err != nil || len(created.Problems) > 0 {
 		return problems
 	}
-	in, _, _ := minimal.newUpdateInput(created, channelImages) // a sketch has no store that could fail to parse
+	in, _, _ := minimal.newUpdateInput(created, channelImages) // with Sketch, there are no stored files that could fail to parse
 	message, _ := minimal.validateGroups(ctx, in, in.Files)
 	if message == "" {
 		return problems
@@ -156,7 +157,7 @@ func newMinimalGroup(name, role string, subnets []any) object {
 	})
 }
 
-// errValidated is the error with which the proxy stops kops once it has validated the manifests.
+// errValidated is the error with which the proxy, which answers kops's AWS calls, stops kops once it has validated the manifests.
 var errValidated = errors.New("kops has validated the manifests")
 
 // validateGroups returns kops's error for the cluster with only these groups, or "" if it is valid.
@@ -182,7 +183,7 @@ func (j *job) validateGroups(ctx context.Context, in updateInput, groups map[str
 // fieldError matches the beginning of one of Kubernetes's field errors: PATH: TYPE.
 var fieldError = regexp.MustCompile(`(?:^\[?|: \[?|, )((?:[\w.-]|\[[^]]*\])+): (Invalid value|Required value|Forbidden|Unsupported value|Duplicate value|Not found|Too long|Too many)(?:: )?`)
 
-// rewordings rewrite kops's error messages for users. Many of them quote the proxy's error responses.
+// rewordings rewrite kops's error messages for users. Many of them quote the error responses of Quorate's fake AWS.
 var rewordings = []struct {
 	pattern     *regexp.Regexp
 	replacement string

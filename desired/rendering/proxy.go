@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/desired/kopsbin"
 )
 
-// facts are the inputs from which the proxy answers kops. [Request] describes most of the fields.
+// facts are the data about the AWS account and the cluster's existing resources from which the proxy answers kops, and kops's
+// environment variables. Most are copied from the [Request].
 type facts struct {
 	Account         Account
 	Network         Network
@@ -60,7 +61,8 @@ func (j *job) newProxy(f facts, files map[string]string) *proxy {
 	return p
 }
 
-// runKops runs kops with the arguments. If the proxy or the log watcher aborts kops, it returns their error.
+// runKops runs kops with the arguments. If the proxy aborts kops, or kops is stopped because its log shows that it is about to
+// retry failed tasks, it returns that cause.
 func (p *proxy) runKops(ctx context.Context, w *kopsbin.Workspace, args ...string) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)

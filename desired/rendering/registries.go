@@ -32,7 +32,8 @@ func ImageName(image string) string {
 // publicRegistries are the registries that kops 1.36.2 uses for clusters on AWS and that need no credentials.
 var publicRegistries = []string{"registry.k8s.io", "index.docker.io", "quay.io", "ghcr.io", "public.ecr.aws", "nvcr.io"}
 
-// pinLifetime is how long lookups are cached, including failed ones. A waiting commit is planned again in every reconcile.
+// pinLifetime is how long lookups are cached, including failed ones. Without it, every reconcile would repeat them while a commit
+// waits to be applied.
 const pinLifetime = 10 * time.Minute
 
 // NewRegistries returns a caching resolver that queries registries as kops does, with the credentials in Docker's configuration.

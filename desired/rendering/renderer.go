@@ -20,16 +20,17 @@ type Config struct {
 	Kops *kopsbin.Finder
 	// Cache is a directory for kops's output, which processes may share. If it is empty, the output is cached in memory.
 	Cache string
-	// Checksum fetches the checksums that are not built into kops. If it is nil, only sketches can be rendered; see
-	// [Request.Sketch].
+	// Checksum fetches the checksums that are not built into kops. If it is nil, only sketches can be rendered: requests for the
+	// AWS resources alone, with placeholders for missing inputs ([Request.Sketch]).
 	Checksum Fetch
 	// Channel fetches the kops channel, for a group that names no image. If it is nil, such a group gets a placeholder image.
 	Channel channel.Fetch
-	// Region is the endpoint of a simulated region, or empty. Its checksums are cached separately from the real ones.
+	// Region is the endpoint of Quorate's AWS simulator, or empty. Its checksums are cached separately from the real ones.
 	Region string
 }
 
-// A Renderer runs kops. It is safe for concurrent use.
+// A Renderer runs kops to compute (render) a cluster's AWS resources and state store files from its manifests. It is safe for
+// concurrent use.
 type Renderer struct {
 	config Config
 	cache  *cache
@@ -38,7 +39,7 @@ type Renderer struct {
 	recent             map[string]recentResult // by a hash of the kops binary, the request and the channel
 	checksums          map[string]string       // by URL
 	channels           map[string]fetchedChannel
-	entriesByManifests map[string][]string // see [Renderer.usedEntries]
+	entriesByManifests map[string][]string // names of the cache entries last used, by a hash of configBase and manifests
 }
 
 // recentResult is a result in the memory cache, with the downloads and cache entries that it depends on.
@@ -157,15 +158,16 @@ func (j *job) renderWithKops(ctx context.Context, channelImages string) (recentR
 	return recentResult{result: result, downloads: output.Downloads, entries: j.entries}, err
 }
 
-// latestFactsEntry names the cache entry with the facts of a cluster's latest full rendering. The facts are the [Request]
-// without its manifests and environment.
+// latestFactsEntry names the cache entry with the facts of a cluster's latest full rendering, which is one that is not a sketch.
+// The facts are the [Request] without its manifests and environment.
 const latestFactsEntry = "facts"
 
 // factsEntry names the cache entry with the facts that these manifests were last rendered with. A separate entry keeps a pull
 // request from changing the prediction for the merged manifests.
 func factsEntry(manifests []string) string { return "facts-" + hashOf(manifests) }
 
-// saveFacts caches the request's facts for [job.predictRequest], and remembers the job's cache entries for [Renderer.Export].
+// saveFacts caches the request's facts for [job.predictRequest], and remembers which cache entries the job used, so that
+// [Renderer.Export] can hand them to other replicas.
 func (j *job) saveFacts() {
 	facts := j.request
 	facts.Manifests = nil
@@ -181,9 +183,10 @@ func (j *job) saveFacts() {
 	j.entriesByManifests[hashOf(j.documents.configBase, j.request.Manifests)] = append(slices.Clone(j.entries), latestFactsEntry, factsEntry(j.request.Manifests))
 }
 
-// predictRequest guesses the full request that will follow a sketch, from the facts of the last full request. A plan needs both
-// renderings, and a correct guess lets them share one run of kops. After a wrong guess, the run has still produced the sketch.
-// known is false if the job is not a sketch, has no facts, or names a VPC or subnet that the facts lack.
+// predictRequest guesses the full request that will follow a sketch, from the facts of the last full request. Planning a
+// cluster's changes needs both renderings, and a correct guess lets them share one run of kops. After a wrong guess, the run has
+// still produced the sketch. known is false if the job is not a sketch, has no facts, or names a VPC or subnet that the facts
+// lack.
 func (j *job) predictRequest() (full Request, known bool) {
 	sketch := j.request
 	if !sketch.Sketch || sketch.Predict == nil {
@@ -244,8 +247,8 @@ func (j *job) newWorkspace(p *proxy) (*kopsbin.Workspace, error) {
 	return w, nil
 }
 
-// kopsEnvironment returns the environment variables for kops. Credentials are replaced by placeholders, which
-// [job.placeholderPairs] restores in the output.
+// kopsEnvironment returns the environment variables for kops. Credentials are replaced by placeholders, and are put back into
+// kops's output afterwards.
 func (j *job) kopsEnvironment() map[string]string {
 	env := map[string]string{}
 	var flags []string

@@ -2,8 +2,9 @@ package rendering
 
 import "github.com/quorate/quorate/desired/instancetype"
 
-// A Request holds every input of a rendering: equal requests to the same version of kops have the same [Result]. It contains no
-// private key. kops sees placeholders for the credentials in Environment.
+// A Request holds every input of a rendering, in which kops computes a cluster's resources and files from its manifests: equal
+// requests to the same version of kops have the same [Result]. It contains no private key. kops sees placeholders for the
+// credentials in Environment.
 type Request struct {
 	// Manifests are the YAML documents of one cluster, as they are in Git.
 	Manifests []string `json:"manifests"`
@@ -21,7 +22,8 @@ type Request struct {
 	//
 	// The paths are the same if the cluster has a separate keyStore or secretStore.
 	Store map[string]string `json:"store,omitempty"`
-	// Digests pin container images, by [ImageName]. An image with an empty digest is referenced by its tag.
+	// Digests pin container images, by fully qualified name ([ImageName]). An image with an empty digest is referenced by its
+	// tag.
 	Digests map[string]string `json:"digests,omitempty"`
 	// Registries resolves the images that are not in Digests. If it is nil, they are referenced by their tags.
 	Registries Registries `json:"-"`
@@ -44,9 +46,9 @@ type Request struct {
 	// files, which depend on those inputs.
 	Sketch bool `json:"sketch,omitempty"`
 
-	// Predict, if set, lets a sketch be rendered with the facts of the cluster's last full request, so that the next full
-	// request hits the cache. It is called for those facts if the cache has none. The topology then has real values instead of
-	// placeholders.
+	// Predict, if set, lets a request with Sketch reuse the inputs (other than the manifests) of the cluster's last request
+	// without Sketch, so that the next such request hits the cache. It is called for those inputs if the cache has none. The
+	// topology then has real values instead of placeholders.
 	Predict func() (Request, error) `json:"-"`
 
 	// Generate lists the paths of the keysets and secrets to generate. Only [Renderer.Keys] uses it.

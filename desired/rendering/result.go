@@ -25,7 +25,7 @@ type Result struct {
 	// Pending says why Groups and Files are not final yet, for example because a keyset or the load balancer's address is
 	// missing. They must not be written unless Pending is empty.
 	Pending string `json:"pending,omitempty"`
-	// Pins are the digests of the container images that kops resolved, by [ImageName].
+	// Pins are the digests of the container images that kops resolved, by fully qualified image name.
 	Pins map[string]Pin `json:"pins,omitempty"`
 	// Problems are the errors that kops found in the manifests. If there are any, the result has no resources and no files.
 	Problems []Problem `json:"problems,omitempty"`

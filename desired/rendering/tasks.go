@@ -26,8 +26,8 @@ var (
 	sleepLine       = regexp.MustCompile(`\] (No progress made, sleeping|Continuing to run)`)
 )
 
-// A retryWatcher reads kops's log, and stops kops when it begins to sleep before a retry. The proxy's responses never change, so
-// a retry would fail again.
+// A retryWatcher reads kops's log, and stops kops when it begins to sleep before a retry. kops talks only to a fake AWS whose
+// responses never change, so a retry would fail again.
 type retryWatcher struct {
 	stop    context.CancelCauseFunc
 	partial string

@@ -39,8 +39,8 @@ type updateOutput struct {
 
 func (o updateOutput) problems() []Problem { return o.Problems }
 
-// newUpdateInput builds the facts and the state store for `kops update cluster`, with placeholders for all secrets. It returns a
-// problem if a manifest contains the reserved secretPlaceholder.
+// newUpdateInput builds the AWS data (Facts) and the state store for `kops update cluster`, with placeholders for all secrets. It
+// returns a problem if a manifest contains the reserved secretPlaceholder.
 func (j *job) newUpdateInput(created createOutput, channelImages string) (updateInput, []Problem, error) {
 	r := j.request
 	in := updateInput{Files: maps.Clone(created.Files), Facts: facts{
@@ -79,7 +79,7 @@ func (j *job) newUpdateInput(created createOutput, channelImages string) (update
 
 // usedImages returns the images that the groups use, with placeholder AMI IDs except in Karpenter's groups. kops writes the IDs
 // only into launch templates and Karpenter's node classes. The topology's launch templates have the image's name instead, so a
-// new AMI needs no new rendering.
+// new AMI needs no new run of kops.
 func (j *job) usedImages() map[string]Image {
 	images := map[string]Image{}
 	for _, g := range j.documents.groups {
@@ -147,7 +147,8 @@ func (j *job) renderTerraform(ctx context.Context, in updateInput) (updateOutput
 	return output, nil
 }
 
-// runUpdate runs `kops update cluster --target=terraform` against the proxy, and returns the files by their path below --out.
+// runUpdate runs `kops update cluster --target=terraform` against the proxy, which stands in for AWS, and returns the files by
+// their path below --out.
 func (j *job) runUpdate(ctx context.Context, p *proxy, flags ...string) (map[string]string, error) {
 	w, err := j.newWorkspace(p)
 	if err != nil {

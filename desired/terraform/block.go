@@ -239,7 +239,7 @@ func (b *block) refsAttr(name string, shared sharedResolver) (refs []topology.Re
 	return topology.SortRefs(refs)
 }
 
-// byID returns a resolver that uses the ID of a shared resource as its name.
+// byID returns a resolver that uses the ID of an existing resource as its name.
 func byID(kind topology.Kind) sharedResolver {
 	return func(id string) topology.Ref { return topology.Ref{Kind: kind, Name: id} }
 }

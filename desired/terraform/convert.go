@@ -121,8 +121,8 @@ func Convert(in Input) (Output, error) {
 	return out, err
 }
 
-// addResource adds a resource unless its reference exists already, and returns the reference. Duplicates are normal, because a
-// shared resource is added wherever something refers to it.
+// addResource adds a resource unless its reference exists already, and returns the reference. Duplicates are normal, because an
+// existing resource that the cluster does not own is added wherever something refers to it.
 func (c *config) addResource(r topology.Resource) topology.Ref {
 	if _, exists := c.converted[r.Ref()]; !exists {
 		c.converted[r.Ref()] = r
@@ -169,7 +169,7 @@ func (c *config) findReferrers(resourceType, attribute string, target *block) (f
 	return found
 }
 
-// labelOf returns the Terraform label that kops derives from the name of a task.
+// labelOf returns the Terraform label that kops derives from the name of a kops task.
 func labelOf(task string) string {
 	if task != "" && task[0] >= '0' && task[0] <= '9' {
 		task = "prefix_" + task

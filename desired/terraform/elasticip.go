@@ -2,8 +2,8 @@ package terraform
 
 import "github.com/quorate/quorate/topology"
 
-// convertElasticIP treats an address without a Name tag as shared. For a subnet with publicIP, kops's Terraform output wrongly
-// allocates a new address.
+// convertElasticIP treats an address without a Name tag as an existing one that the cluster does not own. For a subnet with
+// publicIP, kops's Terraform output wrongly allocates a new address.
 func convertElasticIP(b *block) topology.Resource {
 	b.expectValue("domain", "vpc")
 	b.expectValue("vpc", "true")

@@ -26,7 +26,7 @@ func convertRouteTable(b *block) topology.Resource {
 }
 
 // routeTableName returns the Name tag, or else derives the name from the Terraform label. kops omits the tag in a zone whose
-// subnets are all shared.
+// subnets all exist already.
 func routeTableName(b *block) string {
 	return cmp.Or(b.resourceName(), strings.TrimSuffix(b.label, "-"+labelOf(b.clusterName()))+"."+b.clusterName())
 }

@@ -16,7 +16,8 @@ func convertSubnet(b *block) topology.Resource {
 		DNS64: b.boolAttr("enable_dns64"), ResourceNameA: b.boolAttr("enable_resource_name_dns_a_record_on_launch"),
 		ResourceNameAAAA: b.boolAttr("enable_resource_name_dns_aaaa_record_on_launch"), Tags: b.tags(), Ownership: topology.Owned,
 	}
-	// ipv6_cidr_block is an expression for the manifest's /64#N, which is used instead. ipv6_native only says that cidr_block is unset.
+	// ipv6_cidr_block is an expression for the manifest's /64#N, which is used instead. ipv6_native only says that cidr_block is
+	// unset.
 	b.markRead("ipv6_cidr_block", "ipv6_native")
 	if len(s.Tags) == 0 { // DisableSubnetTags is set, but kops and Quorate need the base tags to find the subnet again
 		s.Tags = topology.BaseTags(b.clusterName(), s.Name)
@@ -41,7 +42,8 @@ func (c *config) subnetRef(s subnetSpec) topology.Ref {
 	return topology.Ref{Kind: topology.KindSubnet, Name: cmp.Or(s.ID, s.Name+"."+c.clusterName())}
 }
 
-// addSharedSubnets adds the subnets that the manifest gives by id. kops tags them only when it applies directly.
+// addSharedSubnets adds the subnets that the manifest gives by id. kops's Terraform output lacks the tags that kops would
+// otherwise put on them.
 func (c *config) addSharedSubnets() {
 	for _, s := range c.Manifests.cluster.Spec.Subnets {
 		if s.ID != "" {

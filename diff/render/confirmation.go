@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// writeConfirmations writes the state of each confirmation request. For an unconfirmed one, it writes the annotation to paste.
+// writeConfirmations writes, for each action that needs the user's consent in the annotation quorate.dev/confirm, that it is
+// confirmed, or else the annotation to paste.
 func writeConfirmations(b *strings.Builder, requests []confirm.Request) {
 	for _, r := range requests {
 		if r.Confirmed {
@@ -33,11 +34,12 @@ func (p Plan) listOpenRequests() (sentences []string) {
 
 const (
 	driftHeading = "Drift (changed outside Git, and not corrected)"
-	// driftWithoutID is shown if drift cannot be confirmed yet, because Quorate's record of the cluster was lost.
+	// driftWithoutID is shown if drift cannot be confirmed yet, because Quorate has lost its record of which manifests it
+	// applied.
 	driftWithoutID = "There is no record to tie a confirmation to yet. The next reconcile, or quorate apply, prints the ID."
 )
 
-// lacksDriftID reports whether there is drift, but no confirmation request with which to correct it.
+// lacksDriftID reports whether there is drift, but no ID that the user could put in quorate.dev/confirm to have it corrected.
 func (p Plan) lacksDriftID() bool {
 	return len(p.Drift) > 0 && !slices.ContainsFunc(p.Confirmations, func(r confirm.Request) bool { return r.Action == confirm.CorrectDrift })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// costLine returns one sentence about the plan's effect on the monthly cost, or "" if the plan was not priced.
+// costLine returns one sentence about the plan's effect on the monthly cost, or "" if the plan has no cost estimate.
 func (p Plan) costLine() string {
 	c := p.Cost
 	if c.IsZero() {
@@ -34,8 +34,8 @@ func (p Plan) costLine() string {
 
 func allPricesUnknown(b prices.Bill) bool { return len(b) == len(b.Unknown()) && len(b) > 0 }
 
-// CostChange returns the change in monthly cost, such as "+$12.30", or "unknown" or "unchanged". It returns "" if the plan was
-// not priced.
+// CostChange returns the change in monthly cost, such as "+$12.30", or "unknown" or "unchanged". It returns "" if the plan has no
+// cost estimate.
 func (p Plan) CostChange() string {
 	c := p.Cost
 	change := c.After.Total() - c.Now.Total()

@@ -29,7 +29,8 @@ func (f *FirstPlan) describeCause(ref topology.Ref) string {
 	return "cause: " + f.Causes[ref]
 }
 
-// firstPlanText returns the advice that is printed below the first plan of an adopted cluster. It returns nil for other plans.
+// firstPlanText returns the advice that is printed below the plan of an existing cluster that Quorate has never applied. It
+// returns nil for other plans.
 func (p Plan) firstPlanText() (sentences []string) {
 	f := p.FirstPlan
 	if f == nil {

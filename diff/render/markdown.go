@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Markdown writes plans for a pull request. It writes one [Summary] for each set of clusters with the same headline, followed
-// by the [Details] of each plan.
+// Markdown writes plans for a pull request. It writes one overview table for each set of clusters whose change has the same
+// one-line description, followed by the collapsed details of each plan.
 func Markdown(w io.Writer, plans ...Plan) error {
 	var headlines, parts []string
 	clusters := map[string][]string{}
@@ -167,8 +167,8 @@ func fieldLines(fields []diff.FieldChange) (lines []string) {
 	return lines
 }
 
-// markdownNotes returns a bullet list of everything in the plan that is not a change, including the warnings and blockers that
-// do not fit in the summary.
+// markdownNotes returns a bullet list of everything in the plan that is not a change, including the warnings and the reasons to
+// wait that do not fit in the overview table.
 func markdownNotes(p Plan) string {
 	notes := p.firstPlanText()
 	for _, r := range p.Confirmations {

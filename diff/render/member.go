@@ -11,8 +11,8 @@ import (
 
 func replacesMember(c diff.Change) bool { return c.Member != nil }
 
-// memberPhrases returns headline phrases that name the control-plane nodes that move to another zone, and count the etcd
-// volumes that are replaced within their zone.
+// memberPhrases returns phrases for the plan's one-line description. They name the control-plane nodes that move to another zone,
+// and count the etcd volumes that are replaced within their zone.
 func (p Plan) memberPhrases() (phrases []string) {
 	inPlace := 0
 	for _, l := range p.Lines {
@@ -30,7 +30,7 @@ func (p Plan) memberPhrases() (phrases []string) {
 	return slices.Compact(phrases)
 }
 
-// countMemberNodes counts the control-plane nodes whose members are replaced.
+// countMemberNodes counts the control-plane nodes whose etcd members get new, empty volumes.
 func (p Plan) countMemberNodes() int {
 	groups := map[string]bool{}
 	for _, l := range p.Lines {
@@ -41,7 +41,8 @@ func (p Plan) countMemberNodes() int {
 	return len(groups)
 }
 
-// memberAvailability returns the Availability text for a plan that replaces an etcd member.
+// memberAvailability returns the text for the Availability row of a plan's overview table, when the plan replaces an etcd member:
+// how many members run meanwhile.
 func (p Plan) memberAvailability() string {
 	members := 0
 	for _, l := range p.Lines {

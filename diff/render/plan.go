@@ -20,9 +20,9 @@ import (
 type Plan struct {
 	Cluster, Region string
 	Lines           []Line
-	// Risk is the class of the riskiest change.
+	// Risk says how disruptive the riskiest change is, such as "rolling" or "destructive".
 	Risk diff.Risk
-	// DeletesCluster is set for a plan of [diff.Teardown].
+	// DeletesCluster is set if the plan deletes the whole cluster.
 	DeletesCluster bool
 	// Blockers lists what the plan would wait for if it started now. A blocker may also appear in Warnings.
 	Blockers  []string
@@ -39,20 +39,23 @@ type Plan struct {
 	Notes []diff.Note
 	// Warnings are messages about the manifests that do not block the plan.
 	Warnings []string
-	// FirstPlan is nil for a cluster that is new, or that Quorate has applied before.
+	// FirstPlan explains why an existing cluster differs from its manifests when Quorate takes it over. It is nil for a cluster
+	// that is new, or that Quorate has applied before.
 	FirstPlan *FirstPlan
-	// Drift lists the corrections that are left out of the plan, because the drift policy only reports them.
+	// Drift lists the changes that would undo edits made outside Git. They are left out of the plan, because quorate.dev/drift is
+	// set to report.
 	Drift []diff.Change
-	// Confirmations lists the actions that need a confirmation.
+	// Confirmations lists the actions that the user must confirm with the annotation quorate.dev/confirm.
 	Confirmations []confirm.Request
-	// Rollout describes how instances are replaced. It has no stages if none is replaced.
+	// Rollout describes how instances are replaced. It lists no groups if none is replaced.
 	Rollout Rollout
-	// Cost is zero if the plan was not priced. If ShowBill is set, [Text] also prints the itemized bill.
+	// Cost is zero if the plan has no cost estimate. If ShowBill is set, [Text] also prints the itemized bill.
 	Cost     prices.Comparison
 	ShowBill bool
 }
 
-// allWarnings returns a warning for each unmanaged rule that exposes a service, followed by p.Warnings.
+// allWarnings returns a warning for each security group rule that was added outside Quorate and exposes a service such as SSH,
+// followed by p.Warnings.
 func (p Plan) allWarnings() (warnings []string) {
 	for _, u := range p.Unmanaged {
 		if u.Exposes != "" {
@@ -175,7 +178,7 @@ type jsonChange struct {
 	// Code is the condition code of the reason, if it has one.
 	Code         condition.Code `json:"code,omitempty"`
 	Irreversible bool           `json:"irreversible,omitempty"`
-	// Cause is why the resource differs. It is only set in the first plan of an adopted cluster.
+	// Cause is why the resource differs. It is only set for an existing cluster that Quorate has never applied.
 	Cause string `json:"cause,omitempty"`
 }
 

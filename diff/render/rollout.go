@@ -12,18 +12,20 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Rollout describes which instances a plan replaces, in which order, behind which gate, and how long that takes. It holds
-// only IDs, zones, times and counts, and no instance configuration.
+// A Rollout describes which instances a plan replaces, in which order, after which safety checks, and how long that takes. It
+// holds only IDs, zones, times and counts, and no instance configuration.
 type Rollout struct {
-	// QuorumLost is set if etcd has no quorum now. The margins are then those expected after it has recovered.
+	// QuorumLost is set if etcd has no quorum now. The counts of healthy members in Stages are then those expected after it has
+	// recovered.
 	QuorumLost bool `json:"-"`
-	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions.
+	// UpgradeStep is nil unless an upgrade spans several Kubernetes minor versions. It then says which of them this rollout goes
+	// to.
 	UpgradeStep *diff.UpgradeStep `json:"upgradeStep,omitempty"`
 	// Stages are in the order in which they begin.
 	Stages []Stage `json:"stages"`
 	// Seconds is the expected time from the start of the first stage to the end of the last.
 	Seconds int `json:"seconds"`
-	// Members says where the counts of etcd members come from.
+	// Members is a note for the user that says where the counts of etcd members come from.
 	Members string `json:"members,omitempty"`
 }
 
@@ -38,11 +40,11 @@ type Stage struct {
 	Warm int `json:"warm,omitempty"`
 	// Order explains the group's position in the rollout.
 	Order string `json:"order"`
-	// Gate describes the condition that must hold before an instance is terminated. Now is the gate's current verdict, or empty
-	// if the gate was not evaluated.
+	// Gate describes the condition that must hold before an instance is terminated. Now says whether that condition holds at
+	// present, or is empty if Quorate did not check it.
 	Gate string `json:"gate"`
 	Now  string `json:"now,omitempty"`
-	// Margins has one entry for each etcd cluster with a member on the instance, sorted by name.
+	// Margins has the numbers of healthy members for each etcd cluster with a member on the instance, sorted by name.
 	Margins []Margin `json:"margins,omitempty"`
 	// Pace is nil for control-plane nodes, which are replaced one at a time.
 	Pace *Pace `json:"pace,omitempty"`

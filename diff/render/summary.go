@@ -14,7 +14,7 @@ import (
 // A Summary is the overview of a plan for a reviewer: a headline and a table of rows such as Risk, Availability and Cost. All
 // of its text is plain and printable.
 type Summary struct {
-	// Headline names the change; see [Plan.Headline].
+	// Headline describes the change in one line, such as "upgrade Kubernetes 1.34.8 → 1.35.5".
 	Headline string `json:"headline"`
 	// Rows is empty for a plan without changes and warnings.
 	Rows []Row `json:"rows,omitempty"`
@@ -183,8 +183,11 @@ func formatNodeCounts(counts map[topology.Role]int) (parts []string) {
 	return parts
 }
 
+// isOutage reports whether the plan takes the whole cluster down, by deleting it or scaling it to zero.
 func (p Plan) isOutage() bool { return p.DeletesCluster || p.anyChange(diff.Change.Stops) }
 
+// replacesLine returns the text of the Replaces row: which nodes are replaced, and how long that takes. It returns "" if the plan
+// creates, stops or deletes the cluster.
 func (p Plan) replacesLine() string {
 	replaced, _ := p.countNodes()
 	parts := formatNodeCounts(replaced)
@@ -206,6 +209,7 @@ func (p Plan) replacesLine() string {
 	return text
 }
 
+// deletesLines returns the lines of the Deletes row: the nodes, access and resources that the plan removes.
 func (p Plan) deletesLines() (lines []string) {
 	resources := printable.Count(len(p.Lines), "resource")
 	switch {
@@ -231,8 +235,8 @@ func (p Plan) deletesLines() (lines []string) {
 	return append(lines, printable.JoinFirst(refs, maxRowLines, ", "))
 }
 
-// LowestMargin returns the margin with the fewest spare etcd members during the rollout. It returns false if the rollout
-// affects no etcd member.
+// LowestMargin returns the member counts of the etcd cluster that comes closest to losing quorum during the rollout. It returns
+// false if the rollout affects no etcd member.
 func (r Rollout) LowestMargin() (Margin, bool) {
 	var all []Margin
 	for _, stage := range r.Stages {
@@ -361,7 +365,7 @@ func (p Plan) securityLines() (lines []string) {
 	return lines
 }
 
-// accessLine returns the text of the Security row for a plan without security findings.
+// accessLine returns the text of the Security row for a plan with no security-sensitive change to the manifests.
 func (p Plan) accessLine() string {
 	switch {
 	case p.isOutage():

@@ -15,14 +15,14 @@ var effectSymbols = map[diff.Effect]string{
 	diff.Create: "+", diff.InPlace: "~", diff.Roll: "↻", diff.Replace: "±", diff.Delete: "-", diff.Retire: "⊖", diff.Forbid: "✗",
 }
 
-// A Painter colours text according to an effect; see [Plain].
+// A Painter colours text according to what a change does, such as create or delete. [Plain] is the one for output without colour.
 type Painter func(effect diff.Effect, text string) string
 
 // Plain is a [Painter] that adds no colour.
 func Plain(_ diff.Effect, text string) string { return text }
 
-// Text writes the plan for a terminal. It writes the [Summary], and then one line for each change in apply order. Below each
-// change are the fields that differ and, for rolls and stronger effects, the reason.
+// Text writes the plan for a terminal. It writes an overview table, and then one line for each change in apply order. Below each
+// change are the fields that differ and, if it replaces or deletes something or is refused, the reason.
 func Text(w io.Writer, p Plan, paint Painter) error {
 	b := &strings.Builder{}
 	if len(p.Lines)+len(p.Security) > p.countByEffect()[diff.Forbid] {

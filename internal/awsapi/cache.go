@@ -27,9 +27,11 @@ type Freshness int
 
 // The levels, from the cheapest up.
 const (
-	// Poll sends only awaited reads (see [WithAwaited]) and cache misses, and can change nothing.
+	// Poll is for a reconcile that only waits. It sends cache misses and the "awaited" reads, whose responses are expected to
+	// change, and can change nothing.
 	Poll Freshness = iota
-	// FreshInstances serves only configuration from the cache, and can change only instances and Quorate's own state.
+	// FreshInstances serves only configuration, such as networks and IAM, from the cache, and can change only instances and
+	// Quorate's own state.
 	FreshInstances
 	// FreshAll sends every read, and can change anything.
 	FreshAll
@@ -107,8 +109,8 @@ func (a *Attempt) Changed() Changed {
 	return a.changed
 }
 
-// NeededFreshness returns the freshness that the reconcile requires. It is higher than the attempt's own if a write was refused, or if an
-// awaited response has changed.
+// NeededFreshness returns the freshness with which the reconcile must be run to make progress. It is higher than the attempt's
+// own if a write was refused, or if an awaited response has changed.
 func (a *Attempt) NeededFreshness() Freshness {
 	a.cache.mu.Lock()
 	defer a.cache.mu.Unlock()
@@ -126,7 +128,8 @@ func WithAwaited(ctx context.Context) context.Context {
 	return context.WithValue(ctx, awaitedKey{}, true)
 }
 
-// CheckFresh must be called before a change to Kubernetes or etcd. In a poll it returns a [*condition.WaitError].
+// CheckFresh must be called before a change to Kubernetes or etcd. If the reconcile is a [Poll], and so relies on cached data, it
+// returns a [*condition.WaitError] that defers the change to the next reconcile.
 func CheckFresh(ctx context.Context) error {
 	if a := activeAttempt(ctx); a != nil {
 		return a.allowWrite(FreshInstances, &a.changed.Cluster, func(requestKey) bool { return false })
@@ -168,8 +171,8 @@ func (a *Attempt) allowWrite(needs Freshness, changed *bool, invalidates func(re
 }
 
 // allowAWSWrite is [Attempt.allowWrite] for a mutating AWS call. A configuration change invalidates all cached responses of the
-// service, and a write of a state document invalidates that document. Responses about instances need no invalidation, because
-// the attempt after a change reads them again.
+// service, and a write of one of Quorate's own JSON documents in S3 invalidates that document. Responses about instances need no
+// invalidation, because the attempt after a change reads them again.
 func (a *Attempt) allowAWSWrite(service string, input any) error {
 	needs := requiredFreshness(input)
 	put, isObject := input.(*s3.PutObjectInput)
@@ -185,8 +188,8 @@ func (a *Attempt) allowAWSWrite(service string, input any) error {
 	})
 }
 
-// useCache adds the middleware that serves reads from the [Cache] and refuses writes that need a fresher attempt. It runs
-// before the lease and the permit are checked, and before calls are counted.
+// useCache adds the middleware that serves reads from the [Cache] and refuses writes that need a fresher attempt. It runs before
+// the middleware that authorizes and counts calls.
 func useCache(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("quorate/cache", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
 		a := activeAttempt(ctx)
@@ -207,8 +210,9 @@ func useCache(stack *middleware.Stack) error {
 	}), middleware.After)
 }
 
-// writeThrough writes a state document to S3 and updates the cached reads of it. That is safe because only the lease holder
-// writes such documents. After an error the cached reads stay invalidated, so the next read goes to S3.
+// writeThrough writes a state document to S3 and updates the cached reads of it. That is safe because only the process that holds
+// the cluster's lock (its lease) writes such documents. After an error the cached reads stay invalidated, so the next read goes
+// to S3.
 func (a *Attempt) writeThrough(ctx context.Context, put *s3.PutObjectInput, in middleware.InitializeInput, next middleware.InitializeHandler) (out middleware.InitializeOutput, metadata middleware.Metadata, err error) {
 	reads := a.cache.readsOf(put)
 	if err := a.allowAWSWrite(awsmiddleware.GetServiceID(ctx), put); err != nil {
@@ -259,8 +263,8 @@ func (a *Attempt) readThrough(ctx context.Context, in middleware.InitializeInput
 	fresh, storable := encodeResponse(out.Result, err)
 	fresh.configuration = configuration
 	fresh.seenBy = a
-	// The plan's listing of all groups shows every launched or lost instance and every tag, so reads of single groups need not
-	// be awaited.
+	// The planner's request for all Auto Scaling groups shows every launched or lost instance and every tag. Every poll repeats
+	// it, and so need not repeat the reads of single groups.
 	listsAllGroups := planning && operation == "DescribeAutoScalingGroups"
 	if !configuration {
 		fresh.awaited = ctx.Value(awaitedKey{}) != nil || listsAllGroups || isInTransition(out.Result)

@@ -15,11 +15,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// This file has the rules of a [Cache]. A read that no rule covers is always sent, and a write that no rule covers needs
-// [FreshAll].
+// This file decides which AWS responses may be reused between reconciles, and which writes may rely on reused responses. A read
+// that no rule covers is always sent. A write that no rule covers needs [FreshAll]: a reconcile that reuses nothing.
 
-// configurationServices are the services whose responses can be cached as configuration. It omits the services that the SDK
-// calls for credentials, because those calls use the caller's context.
+// configurationServices are the services whose responses can be cached as configuration: data that does not change by itself. It
+// omits the services that the SDK calls for credentials, because those calls use the caller's context.
 var configurationServices = []string{
 	"EC2", "Auto Scaling", "Elastic Load Balancing", "Elastic Load Balancing v2", "IAM", "Route 53", "SQS", "EventBridge", "CloudWatch", "S3", "SSM",
 }
@@ -33,7 +33,8 @@ var instanceReads = strings.Fields(`
 	DescribeAutoScalingGroups DescribeAvailabilityZones DescribeInstanceHealth DescribeInstanceStatus DescribeInstances
 	DescribeScalingActivities DescribeSnapshots DescribeTargetHealth DescribeVolumes DescribeWarmPool`)
 
-// isInstanceState reports whether a poll may reuse the response of a read that is not configuration.
+// isInstanceState reports whether a read is about the state of instances or fetches one of Quorate's own documents. A reconcile
+// that only waits, and changes nothing, may reuse such a response.
 func isInstanceState(operation string, input any) bool {
 	if get, is := input.(*s3.GetObjectInput); is {
 		return isStateDocument(get.Key)
@@ -71,8 +72,9 @@ func isInTransition(output any) bool {
 	return false
 }
 
-// requiredFreshness returns the freshness that a mutating call needs. [FreshInstances] is enough for the calls that are decided
-// only from instances, Auto Scaling groups and the quorum gate.
+// requiredFreshness returns how much a reconcile must have read afresh to make a mutating call. [FreshInstances], which reuses
+// cached configuration, is enough for the calls that are decided only from instances, Auto Scaling groups and the check of etcd's
+// quorum. All others need [FreshAll].
 func requiredFreshness(input any) Freshness {
 	notInstance := func(id string) bool { return !strings.HasPrefix(id, "i-") }
 	instanceLevel := false

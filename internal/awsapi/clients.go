@@ -46,8 +46,8 @@ type Options struct {
 	// Guard is called before every mutating call, and an error stops the call. A nil Guard rejects every mutating call, so that
 	// a planner cannot change anything by mistake. Dry runs change nothing and skip the guard.
 	Guard Guard
-	// LeaseDeadline, if set, returns when the lease expires unless it is renewed. After that time no mutating request or retry is
-	// sent, and one in flight is canceled.
+	// LeaseDeadline, if set, returns when this process's lock on the cluster (its lease) expires unless it is renewed. After that
+	// time no mutating request or retry is sent, and one in flight is canceled.
 	LeaseDeadline func() time.Time
 	// Calls, if set, counts the requests.
 	Calls *Calls
@@ -61,9 +61,9 @@ type Options struct {
 	Pool *Pool
 	// HTTP replaces the SDK's HTTP client; for tests. It must be the same for all clients of a pool.
 	HTTP *http.Client
-	// External marks clients that act as someone other than Quorate, such as a console user in a test. Their disruptive calls
-	// need no [Permit], unless the context has one or comes from [WithoutPermit]. internal/archtest forbids this option in
-	// product code.
+	// External marks clients that act as someone other than Quorate, such as a console user in a test. Their calls that remove
+	// capacity need no [Permit] (an authorization for one such call), unless the context has one or comes from [WithoutPermit].
+	// internal/archtest forbids this option in product code.
 	External bool
 
 	// clients are the clients created from these options. The permit check uses them to describe Auto Scaling groups.

@@ -21,8 +21,8 @@ func isPastDeadline(ctx context.Context) bool {
 }
 
 // enforceDeadline adds middleware that checks a request's deadline again just before its bytes are written to the socket.
-// Signing, connecting and queuing in net/http happen after the lease and the permit are checked, and the process can be
-// suspended during any of them. AWS has no fencing token, so the gap between this check and the system call cannot be closed.
+// Signing, connecting and queuing in net/http happen after the call has been authorized, and the process can be suspended during
+// any of them. AWS has no fencing token, so the gap between this check and the system call cannot be closed.
 func enforceDeadline(stack *middleware.Stack) error {
 	check := func(ctx context.Context, in middleware.DeserializeInput, next middleware.DeserializeHandler) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
 		if request, isHTTP := in.Request.(*smithyhttp.Request); isHTTP && request.GetStream() != nil {

@@ -1,7 +1,7 @@
 // Package awsapi creates Quorate's AWS SDK clients and classifies AWS errors.
 //
-// Start with [Load], which creates the clients of one region and account from the SDK's default credential chain and an
-// optional assumed role. The clients count calls, check a [Guard] before every mutating call, retry where that is safe, and
-// reject incomplete responses. errors.go classifies common errors, such as [IsNotFound] and [IsThrottled]. For errors specific to
-// one operation, callers use [Code].
+// Start with [Load], which creates the clients of one region and account from the SDK's default credential chain and an optional
+// assumed role. The clients count calls, check that this process holds the cluster's lock before every mutating call ([Guard]),
+// retry where that is safe, and reject incomplete responses. errors.go classifies common errors, such as [IsNotFound] and
+// [IsThrottled]. For errors specific to one operation, callers use [Code].
 package awsapi

@@ -13,10 +13,11 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Explain returns the message of [Reason].
+// Explain summarizes the errors of one or more AWS calls in one message for the user. err must not be nil.
 func Explain(err error) string { return Reason(err).String() }
 
-// Reason summarizes the error of one AWS call, or the joined errors of many, as one condition. err must not be nil.
+// Reason summarizes the error of one AWS call, or the joined errors of many, as one condition: a code with a message for the
+// user. err must not be nil.
 //
 // Errors with the same cause count once, and all actions that IAM denied are listed together. The condition describes the most
 // serious cause and says how many others there are. Unrecognized errors are quoted.
@@ -76,7 +77,7 @@ func explainError(err error) rankedReason {
 	wait, isWait := errors.AsType[*condition.WaitError](err)
 	_, inCall := errors.AsType[*smithy.OperationError](err)
 	switch {
-	case isWait && inCall: // no permit was issued
+	case isWait && inCall: // Quorate itself deferred the call
 		return rankedReason{rankThrottled, wait.Reason}
 	case isMissing:
 		return rankedReason{rankUnknown, missing.reason()}

@@ -11,7 +11,8 @@ import (
 	asgtypes "github.com/aws/aws-sdk-go-v2/service/autoscaling/types"
 )
 
-// A Class says whether the calls of an operation need a [Permit].
+// A Class says whether the calls of an operation need a [Permit]: a short-lived authorization for one call that could remove
+// capacity.
 type Class int
 
 const (

@@ -12,7 +12,8 @@ import (
 // one request, and is far below the time in which an instance is replaced.
 const PermitTTL = 5 * time.Second
 
-// A Permit allows a disruptive call. Package apply/disruption issues permits.
+// A Permit allows a disruptive call: one that can remove instances, etcd data or the route from clients to instances. Package
+// apply/disruption issues permits.
 type Permit interface {
 	// Redeem is called once for each disruptive call, before it is sent. It returns the time by which AWS must have
 	// answered. An error rejects the call, and reaches the caller of the SDK.
@@ -36,8 +37,8 @@ func (noPermit) Redeem(_ context.Context, operation string) (time.Time, error) {
 	return time.Time{}, &NoPermitError{Operation: operation}
 }
 
-// authorize returns an error if a mutating call lacks a valid permit. Otherwise it returns the call's deadline, which is zero
-// for [Harmless] operations. Any other call is sent only once and only before the deadline, because the SDK could retry a
+// authorize returns an error if a mutating call lacks a valid permit. Otherwise it returns the call's deadline, which is zero for
+// operations that can never disrupt. Any other call is sent only once and only before the deadline, because the SDK could retry a
 // minute later, when the cluster may have changed.
 func (o Options) authorize(ctx context.Context, operation string, input any) (expires time.Time, err error) {
 	class := Classify(operation)

@@ -20,8 +20,8 @@ type family struct {
 // familiesOf returns the token buckets from which a request takes a token, the most specific first.
 //
 // The figures are from "Request throttling" in the guides of EC2 and Elastic Load Balancing, and from the quota pages of the
-// other services. Auto Scaling and IAM publish none, so their figures are assumptions. S3, SQS and STS allow hundreds of
-// requests a second and are not limited, because a lease renewal must never wait.
+// other services. Auto Scaling and IAM publish none, so their figures are assumptions. S3, SQS and STS allow hundreds of requests
+// a second and are not limited, because renewing the cluster's lock in S3 must never wait.
 func familiesOf(service, operation string) []family {
 	switch service {
 	case "EC2": // EC2 has a token bucket for each operation
@@ -173,8 +173,8 @@ type ticket struct {
 	limits   []RateLimit
 }
 
-// waitForRateLimits blocks until all limiters allow a request. Disruptive requests are urgent and never wait, because their
-// permits expire within seconds.
+// waitForRateLimits blocks until all limiters allow a request. An urgent request never waits. Requests that can remove capacity
+// are urgent, because their authorization expires within seconds.
 func (o Options) waitForRateLimits(ctx context.Context, service, operation string, urgent bool) (t ticket, err error) {
 	t.limiters = o.Pool.limiters.forOperation(o, service, operation)
 	for _, l := range t.limiters {

@@ -51,7 +51,7 @@ var takesClientToken = map[string]bool{
 	"CreateLaunchTemplate": true, "CreateLaunchTemplateVersion": true,
 }
 
-// isUnsafeToRetry reports whether sending the call again could create a second resource, or disrupt a second time.
+// isUnsafeToRetry reports whether sending the call again could create a second resource, or remove capacity a second time.
 func isUnsafeToRetry(operation string) bool {
 	return Classify(operation) != Harmless || createsResource(operation) && !takesClientToken[operation]
 }
@@ -61,11 +61,12 @@ func createsResource(operation string) bool {
 	return hasAnyPrefix(operation, "Create", "Allocate", "Import", "Run")
 }
 
-// errReadOnly is returned for every mutating call of a client that has no [Guard].
+// errReadOnly is returned for every mutating call of a client that was created without [Options.Guard].
 var errReadOnly = errors.New("these AWS clients are read-only")
 
-// guardAndCountCalls adds two middlewares. The first checks the lease and the permit once per mutating call. The second runs
-// inside the SDK's retry loop and sends each attempt through [Options.sendAttempt].
+// guardAndCountCalls adds two middlewares. Once per mutating call, the first checks the lease (this process's lock on the
+// cluster) and the permit (the short-lived authorization that a call needs if it can remove capacity). The second runs inside the
+// SDK's retry loop and sends each attempt through [Options.sendAttempt].
 func (o Options) guardAndCountCalls(stack *middleware.Stack) error {
 	var operation string // each call has a stack of its own
 	guard := middleware.InitializeMiddlewareFunc("quorate/guard", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
@@ -171,7 +172,8 @@ type RequestOutcome struct {
 	Limits []RateLimit
 }
 
-// checkGuard returns an error if the [Guard] rejects a mutating call, or if there is no guard.
+// checkGuard returns an error if this process no longer holds the cluster's lease, according to o.Guard, or if there is no guard,
+// which makes the clients read-only.
 func (o Options) checkGuard(ctx context.Context, operation string) error {
 	if o.Guard == nil {
 		return errReadOnly

@@ -22,8 +22,8 @@ type Action string
 
 // The actions.
 const (
-	FirstPlan     Action = "plan"      // apply the disruptive first plan of an adopted cluster
-	Preflight     Action = "preflight" // apply a plan that the preflight refuses
+	FirstPlan     Action = "plan"      // apply a disruptive first plan to a cluster that kops created
+	Preflight     Action = "preflight" // apply a plan that fails the checks made before an apply
 	SwitchNetwork Action = "network"   // change the network plugin
 	GiveUpLost    Action = "lost"      // create an empty etcd volume or a new VPC in place of a lost one
 	CorrectDrift  Action = "drift"     // overwrite drift that is only reported

@@ -5,15 +5,19 @@ import (
 	"time"
 )
 
-// A Record is the stored state of a cluster's confirmations. If it is lost, users only have to confirm again.
+// A Record is the stored state of a cluster's confirmations: the IDs that a user writes in quorate.dev/confirm to agree to a
+// risky action. If it is lost, users only have to confirm again.
 type Record struct {
-	// Serial changes whenever changed manifests are accepted or an ID is used. As in Terraform, that makes earlier IDs stale.
+	// Serial is a number that is hashed into the IDs of [Ledger.RequestOnce]. It increases whenever Quorate accepts a plan (lets
+	// it proceed) that has changed manifests or uses such an ID, so that earlier IDs stop matching.
 	Serial int64 `json:"serial,omitempty"`
-	// InProgress has a hash of each confirmed item that was still in the last accepted plan.
+	// InProgress has a hash of each item, such as a resource, that a user has confirmed and that was still in the last plan that
+	// Quorate let proceed.
 	InProgress []string `json:"inProgress,omitempty"`
 }
 
-// A Ledger collects the confirmation requests of one plan. A nil Ledger has no requests. It is not safe for concurrent use.
+// A Ledger collects the actions of one plan that a user must confirm. A nil Ledger has no requests. It is not safe for concurrent
+// use.
 type Ledger struct {
 	Scope
 	previous   Record
@@ -42,8 +46,9 @@ func (l *Ledger) Add(r Request) Request {
 	return r
 }
 
-// RequestOnce adds the request for a situation that could recur with the same items. The ID covers the serial, so it becomes
-// stale when the plan is accepted. From then on, each item stays confirmed for as long as it remains in the plans.
+// RequestOnce adds the request for a situation that could recur with the same items. The ID includes [Record.Serial], so it stops
+// matching once Quorate has accepted the confirmed plan. From then on, each item stays confirmed for as long as it remains in the
+// plans.
 func (l *Ledger) RequestOnce(action Action, effect string, items ...string) Request {
 	var hashes, unconfirmed []string
 	for _, item := range slices.Sorted(slices.Values(items)) {

@@ -83,7 +83,7 @@ func restoreSnapshot(reportOnCrash func(report)) report {
 	return report{Result: &sampledResult{Result{Revision: all.Rev, Keys: int64(all.Count)}, sample}}
 }
 
-// sampleKeys returns a sample of the restored keys in [keysample.Ranges].
+// sampleKeys returns a sample of the restored keys that Kubernetes rarely rewrites: namespaces, and keys outside /registry/.
 func sampleKeys(store mvcc.ReadView) (keysample.Sample, error) {
 	var keys []keysample.Key
 	for _, r := range keysample.Ranges {

@@ -20,7 +20,7 @@ const (
 	metaObject = "_etcd_backup.meta"
 )
 
-// A Backup describes one backup, as far as the store's listing shows it.
+// A Backup describes one backup, as far as the names and metadata of its objects show it.
 type Backup struct {
 	// Name is the backup's folder, as in 2026-01-02T15:04:05Z-000001.
 	Name string

@@ -218,7 +218,8 @@ func checkDigest(file *os.File, size int64) error {
 	return nil
 }
 
-// restoreInSandbox runs [restoreSnapshot] in a child process. Its standard error is dropped: a panic may quote keys.
+// restoreInSandbox checks and restores the snapshot in dir in a sandboxed child process, and returns what the child reports. The
+// child's standard error is dropped: a panic may quote keys.
 func restoreInSandbox(ctx context.Context, dir string, size int64) (sampledResult, error) {
 	self, err := os.Executable()
 	if err != nil {

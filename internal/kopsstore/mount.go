@@ -35,7 +35,8 @@ func (m Mounts) Open(ctx context.Context, url string) (Store, error) {
 		}
 		all.folders[name] = unguardedStore(store)
 	}
-	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil // a distinct URL, because snapshots must not share its listings with the plain folder
+	// The URL must differ from that of the plain folder, because cached responses are keyed by URL.
+	return guardedStore{all, fmt.Sprintf("%s (with %v)/", url, m.CustomStores)}, nil
 }
 
 // mountedStore is a store with other stores mounted at some of its top-level folders. List ignores the mounts.

@@ -61,12 +61,12 @@ type Note struct {
 	Key string
 }
 
-// Read returns the document and its ETag; see [Notes.Get].
+// Read returns the document and its ETag. The error wraps [fs.ErrNotExist] if the document does not exist.
 func (n Note) Read(ctx context.Context) (data []byte, tag string, err error) {
 	return n.Get(ctx, n.Key)
 }
 
-// Write writes the document if its current ETag is tag; see [Notes.Put].
+// Write writes the document if its current ETag is tag, and returns the new ETag. Otherwise the error wraps [fs.ErrExist].
 func (n Note) Write(ctx context.Context, data []byte, tag string) (newTag string, err error) {
 	return n.Put(ctx, n.Key, data, tag)
 }

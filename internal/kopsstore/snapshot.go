@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/durable"
 )
 
-// A cluster's folder has thousands of etcd backups. Two listings cover everything else: the prefix AddonsFolder, and the keys
-// after AfterBackups.
+// A cluster's folder has thousands of etcd backups. Two S3 list requests cover everything else: the prefix AddonsFolder, and the
+// keys after AfterBackups.
 const (
 	// AddonsFolder is the only folder that sorts before backups/.
 	AddonsFolder = "addons/"
@@ -30,7 +30,8 @@ type snapshot struct {
 	responses sync.Map
 }
 
-// A listing is a lazy list request. It is sent once, by the first caller that needs it.
+// A listing is a lazy request for the objects under url whose keys start with prefix and sort after the key after. It is sent
+// once, by the first caller that needs it.
 type listing struct {
 	url, prefix, after string
 
@@ -41,11 +42,12 @@ type listing struct {
 
 type snapshotKey struct{}
 
-// WithSnapshot returns a context in which the stores of [Buckets.Open] send each request at most once. A listing is reused for
-// all keys that it covers, and an object is downloaded only if the cache lacks its listed ETag. The cluster's folder is listed
-// as a whole as soon as any part of it is needed.
+// WithSnapshot returns a context in which the stores of [Buckets.Open] send each request at most once. The result of a list
+// request is reused for all keys that it covers, and an object is downloaded only if the cache lacks its listed ETag. The
+// cluster's folder is listed as a whole as soon as any part of it is needed.
 //
-// Use the context for one plan only, because it does not see later writes. [Notes] ignore the snapshot.
+// Use the context for one plan only, because it does not see later writes. Reads of Quorate's own documents ([Notes]) are not
+// cached.
 func WithSnapshot(ctx context.Context, cache durable.EncryptedCache, cluster string) context.Context {
 	url := folderURL(cluster)
 	return context.WithValue(ctx, snapshotKey{}, &snapshot{cache: cache, listings: []*listing{{url: url, prefix: AddonsFolder}, {url: url, after: AfterBackups}}})

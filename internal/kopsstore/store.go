@@ -67,7 +67,8 @@ var secretFolders = []string{"/pki/private/", "/secrets/", "/backups/"}
 // members and their etcd version.
 const EtcdClusterSpecSuffix = "/control/etcd-cluster-spec"
 
-// guardedStore wraps a store and refuses to read secrets. It uses the context's snapshot, if any; see [WithSnapshot].
+// guardedStore wraps a store and refuses to read secrets. With a context from [WithSnapshot], it sends each request only once and
+// reuses the response.
 type guardedStore struct {
 	Store
 	url string
@@ -142,8 +143,8 @@ func (b *Buckets) Open(ctx context.Context, url string) (Store, error) {
 	return guardedStore{bucket{client, name, strings.Trim(prefix, "/")}, folderURL(url)}, nil
 }
 
-// ResolvePath resolves a path from the topology to a store and a key. A relative path is in home, the cluster's folder. A URL, such
-// as that of an external etcd backup store, is opened with stores.
+// ResolvePath returns the store and the key for the path of a state store file. A relative path is in home, the cluster's folder.
+// A URL, such as that of an external etcd backup store, is opened with stores.
 func ResolvePath(ctx context.Context, stores Opener, home Store, path string) (Store, string, error) {
 	scheme, rest, isURL := strings.Cut(path, "://")
 	if !isURL {
@@ -253,7 +254,7 @@ func (b bucket) List(ctx context.Context, below string) ([]string, error) {
 	return keys, err
 }
 
-// Objects relies on S3 to sort the listing by key.
+// Objects relies on S3 to return the objects sorted by key.
 func (b bucket) Objects(ctx context.Context, prefix, after string) ([]Object, error) {
 	in := &s3.ListObjectsV2Input{Bucket: aws.String(b.name), Prefix: aws.String(b.fullKey(prefix))}
 	if after != "" {

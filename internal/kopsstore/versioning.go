@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Versioning describes the bucket settings that decide whether old versions of [Notes] are kept.
+// Versioning describes the bucket settings that decide whether old versions of Quorate's own documents are kept.
 type Versioning struct {
 	// Bucket and Prefix locate the folder .quorate.
 	Bucket, Prefix string

@@ -28,14 +28,14 @@ type Progress struct {
 	Blocked []BlockedPod
 	// Balancer names a load balancer that the instance must leave before any pod is evicted. The caller of Drain sets it.
 	Balancer string
-	// Overdue is set by the caller once the drain has outlasted its limit.
+	// Overdue is set by the caller of Drain once the drain has exceeded its group's time limit and will not be forced.
 	Overdue bool
 	// BlockedForever is set if a blocked pod can never be evicted, and the drain is never forced.
 	BlockedForever bool
 }
 
-// WaitCondition returns the condition that describes what the drain of an instance waits for. If the drain is overdue or endless, the
-// condition includes a remedy for an operator.
+// WaitCondition returns the status message that describes what the drain of an instance waits for. If the drain is overdue or
+// blocked forever, it includes a remedy for an operator.
 func (p Progress) WaitCondition(instance, zone string) condition.Condition {
 	if p.Overdue {
 		return condition.Of(condition.DrainOverdue, "instance", instance, "zone", zone, "left", p.Describe(), "remedy", p.remedy())
@@ -271,7 +271,7 @@ func (c Cluster) staysOnNode(ctx context.Context, pod corev1.Pod) (bool, error) 
 	return true, err
 }
 
-// Cordon marks the node as [Cluster.Drain] does, but evicts nothing.
+// Cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down. It evicts nothing.
 func (c Cluster) Cordon(ctx context.Context, node Node) error { return c.cordon(ctx, &node) }
 
 // cordon marks the node as unschedulable, excluded from load balancers and protected from scale-down, and updates *node to
@@ -309,8 +309,8 @@ func (c Cluster) Uncordon(ctx context.Context, node Node) error {
 	return c.uncordon(ctx, node, nil)
 }
 
-// uncordon removes the drain's marks from the node, except those that it had before the drain. postponed is the new value of
-// drainPostponedAnnotation, or nil to remove it.
+// uncordon removes the cordon, label and annotations that a drain sets on the node, except those that it had before the drain.
+// postponed is the new value of drainPostponedAnnotation, or nil to remove it.
 func (c Cluster) uncordon(ctx context.Context, node Node, postponed any) error {
 	annotations := map[string]any{drainingSinceAnnotation: nil, priorCordonAnnotation: nil, drainingPodsAnnotation: nil, drainPostponedAnnotation: postponed}
 	if !node.hadBeforeDrain(scaleDownDisabledAnnotation) {

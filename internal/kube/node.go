@@ -92,12 +92,12 @@ type Node struct {
 	DrainPostponed bool
 	// NeedsUpdate is set if the node has the annotation kops.k8s.io/needs-update, which requests its replacement.
 	NeedsUpdate bool
-	// Tainted is set while the node has the taint of [Cluster.SetTaint].
+	// Tainted is set while the node has the taint with which Quorate keeps pods off nodes that it is about to remove.
 	Tainted bool
-	// Stale is set by the caller for a node that predates a restore of etcd. A restore resets revisions, so the kubelet may be
-	// watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
+	// Stale is set by package apply/node for a node that predates a restore of etcd. A restore resets revisions, so the kubelet
+	// may be watching from a revision far in the future. It then reports Ready, but neither starts nor stops pods.
 	Stale bool
-	// Surplus is set by the caller for a node that is removed without a successor in its group.
+	// Surplus is set by package apply/node for a node that is removed without being replaced in its group.
 	Surplus bool
 	// Labels and Taints are those of the Node object. Callers must not modify them.
 	Labels map[string]string

@@ -18,7 +18,7 @@ import (
 
 // DrainBlocker is something that would block the draining of nodes.
 type DrainBlocker struct {
-	// Budget is NAMESPACE/NAME of the blocking PodDisruptionBudget. It is empty if the obstacle is not a single budget.
+	// Budget is NAMESPACE/NAME of the blocking PodDisruptionBudget. It is empty if the pod has no controller or several budgets.
 	Budget string
 	// Pods lists the affected pods on the nodes to drain, as NAMESPACE/NAME, sorted.
 	Pods []string
@@ -47,9 +47,9 @@ type NodeGroup struct {
 // dryRunPageSize is the number of pods in one response. With Kubernetes' limit of 110 pods per node, 1,000 nodes take 22 requests.
 const dryRunPageSize = 5000
 
-// DryRunDrain is a dry run: it finds what would block draining the nodes one at a time, and changes nothing. It returns the
-// obstacles of each group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and
-// the pods only once, however many nodes and groups there are.
+// DryRunDrain finds what would block draining the nodes one at a time, and changes nothing. It returns the obstacles of each
+// group, in the order of the groups, with permanent obstacles first. It lists the PodDisruptionBudgets and the pods only once,
+// however many nodes and groups there are.
 func (c Cluster) DryRunDrain(ctx context.Context, groups []NodeGroup) ([][]DrainBlocker, error) {
 	list, err := c.api.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {

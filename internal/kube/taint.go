@@ -15,11 +15,13 @@ import (
 // updateTaint has the key that kops rolling-update uses. Its value shows that Quorate set it and may remove it.
 var updateTaint = corev1.Taint{Key: "kops.k8s.io/scheduled-for-update", Value: "quorate", Effect: corev1.TaintEffectPreferNoSchedule}
 
-// staleTaint is added and removed together with updateTaint on a [Node.Stale] node, where a new pod might never start.
+// staleTaint is added and removed together with updateTaint on a node that predates a restore of etcd, where a new pod might
+// never start.
 var staleTaint = corev1.Taint{Key: "quorate.dev/restored", Effect: corev1.TaintEffectNoSchedule}
 
-// surplusTaint is added and removed together with updateTaint on a [Node.Surplus] node. Without it, evicted pods could move
-// from one surplus node to the next. A lack of capacity on the remaining nodes would then show only at the last drain.
+// surplusTaint is added and removed together with updateTaint on a surplus node: one that is removed without being replaced.
+// Without it, evicted pods could move from one surplus node to the next. A lack of capacity on the remaining nodes would then
+// show only at the last drain.
 var surplusTaint = corev1.Taint{Key: "quorate.dev/surplus", Effect: corev1.TaintEffectNoSchedule}
 
 // HasTaint reports whether the node already has the taints that [Cluster.SetTaint] would set.

@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Data returns the full content of a launch template version, for creating it and for dry runs. It sets and omits the same
-// fields as kops, because kops compares them. root is the name of the AMI's root device. References without an ID in ids are
-// omitted.
+// Data returns the full content of a launch template version, for creating it and for dry runs. It sets and omits the same fields
+// as kops, because kops compares them. root is the name of the AMI's root device. ids has the AWS IDs of the security groups, key
+// pair and instance profile; those that it lacks are omitted.
 func Data(want topology.LaunchTemplate, ami, root string, ids topology.Bindings) *ec2types.RequestLaunchTemplateData {
 	idOf := func(ref topology.Ref) *string {
 		id, _ := ids.ID(ref)

@@ -18,8 +18,8 @@ type grant struct {
 	conditions func(Scope) Conditions
 }
 
-// requireClusterTag returns a condition that the cluster tag names a cluster of the scope, or just exists if the scope names
-// none. key is aws:ResourceTag for existing resources, and aws:RequestTag for new ones.
+// requireClusterTag returns a condition that the cluster tag names one of the clusters that the role is for (its scope), or just
+// exists if the scope names none. key is aws:ResourceTag for existing resources, and aws:RequestTag for new ones.
 func requireClusterTag(key string) func(Scope) Conditions {
 	key += "/" + topology.TagCluster
 	return func(s Scope) Conditions {
@@ -282,7 +282,7 @@ var applyGrants = []grant{
 	{sid: "ReadKeys", actions: "s3:GetObject", resources: stateStoreARNs([]string{"pki/private/*", topology.CiliumPassword, topology.EncryptionConfig}, []string{"*"})},
 	{sid: "ReadBackups", actions: "s3:GetObject", resources: serviceARNs("s3", Cluster.backupObjects)},
 	{sid: "RemoveState", actions: "s3:DeleteObject", resources: stateStoreARNs([]string{"instancegroup/*"}, nil)},
-	// Services that watch the same repositories elect their leader and share its state in this folder.
+	// Quorate processes that watch the same repositories elect their leader and share its state in this folder.
 	{sid: "LeadServices", actions: "s3:GetObject s3:PutObject", resources: serviceARNs("s3", func(c Cluster) []string {
 		_, quorateFolder := c.stateFolders()
 		return []string{path.Join(path.Dir(quorateFolder), "services/*")}

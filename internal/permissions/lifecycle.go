@@ -52,7 +52,8 @@ var taskActions = map[string]string{
 	"VPCAmazonIPv6CIDRBlock VPCCIDRBlock":             "ec2:AssociateVpcCidrBlock ec2:DisassociateVpcCidrBlock",
 }
 
-// isExcludedByLifecycle reports whether no cluster of the scope needs an action, because of its lifecycle overrides.
+// isExcludedByLifecycle reports whether kops lifecycle overrides make an IAM action unnecessary for all clusters that the role is
+// for.
 func (s Scope) isExcludedByLifecycle(action string) bool {
 	for tasks, actions := range taskActions {
 		if slices.Contains(strings.Fields(actions), action) {
@@ -64,7 +65,7 @@ func (s Scope) isExcludedByLifecycle(action string) bool {
 	return false
 }
 
-// managesAny reports whether Quorate may change some resource of the task.
+// managesAny reports whether Quorate may change some resource of a kops task, given the cluster's lifecycle overrides.
 func (c Cluster) managesAny(task string) bool {
 	return c.Lifecycles.Find(task, "").Lifecycle.Manages() || slices.ContainsFunc(c.Lifecycles, func(o topology.LifecycleOverride) bool {
 		return o.Task == task && o.Name != "" && o.Lifecycle.Manages()

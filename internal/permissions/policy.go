@@ -65,7 +65,7 @@ func Write(w io.Writer, documents ...Document) error {
 	return nil
 }
 
-// packDocuments renders the grants, in order, into as few policies as [MaxSize] allows.
+// packDocuments renders the statement templates (grants), in order, into as few policies as [MaxSize] allows.
 func packDocuments(s Scope, grants []grant) ([]Document, error) {
 	var statements []Statement
 	for _, g := range grants {
@@ -113,7 +113,8 @@ func policySize(d Document) int {
 	return len(strings.Join(strings.Fields(string(text)), ""))
 }
 
-// toStatement renders the grant for a scope. It returns false if no action or no resource is left.
+// toStatement renders the statement template for the account and clusters in s. It returns false if no action or no resource is
+// left.
 func (g grant) toStatement(s Scope) (Statement, bool) {
 	statement := Statement{Sid: g.sid, Effect: "Allow", Action: slices.DeleteFunc(strings.Fields(g.actions), s.isExcludedByLifecycle), Resource: []string{"*"}}
 	if g.resources != nil {

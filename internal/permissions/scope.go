@@ -32,9 +32,9 @@ type Cluster struct {
 	DiscoveryStore string
 	// Images are the image names in the instance groups.
 	Images []string
-	// Topology has the other resources that the manifests refer to. It is empty if there are no manifests yet.
+	// Topology has the AWS resources that the manifests define or refer to. It is empty if there are no manifests yet.
 	Topology topology.Topology
-	// Lifecycles say which kinds of resource Quorate does not change.
+	// Lifecycles are the kops lifecycle overrides. They say which kinds of resource Quorate does not change.
 	Lifecycles topology.LifecycleOverrides
 }
 

@@ -10,7 +10,7 @@ import (
 // HoursPerMonth is 365 · 24 / 12, as in the AWS Pricing Calculator.
 const HoursPerMonth = 730
 
-// A Bill is the monthly cost of a topology, assuming that nothing changes during the month.
+// A Bill is the monthly cost of a cluster's AWS resources, assuming that nothing changes during the month.
 type Bill []Line
 
 // A Line is one item of a bill. A resource can have several.

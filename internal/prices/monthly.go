@@ -18,8 +18,9 @@ type billBuilder struct {
 	lines      []Line
 }
 
-// Monthly returns the monthly bill of the resources that the cluster owns, plus the resources in others. Shared resources are
-// left out, because their owner pays for them. So are per-request charges, and data that leaves the region or crosses a NAT gateway.
+// Monthly returns the monthly bill of the resources that the cluster owns, plus the resources in others. Resources that the
+// cluster only uses are left out, because their owner pays for them. So are per-request charges, and data that leaves the region
+// or crosses a NAT gateway.
 func (t Table) Monthly(region string, resources topology.Topology, sizes Sizes, others ...topology.Resource) Bill {
 	b := &billBuilder{region: t.Regions[region], regionName: region, currency: currencyOf(region), topology: resources, sizes: sizes}
 	for _, r := range resources.All() {
@@ -69,7 +70,7 @@ var freeKinds = []topology.Kind{
 }
 
 // addLoadBalancer adds the hourly charge, an estimate of one capacity unit, and the public addresses of an internet-facing load
-// balancer. Elastic IPs that are in the topology are not counted here, because they have their own lines.
+// balancer. Elastic IPs that are among the cluster's resources are not counted here, because they have their own lines.
 func (b *billBuilder) addLoadBalancer(l topology.LoadBalancer) {
 	b.addLine(l.Ref(), "network load balancer", b.region.monthlyFromHourlyRate(NetworkLBHour), "")
 	b.addLine(l.Ref(), "1 capacity unit", b.region.monthlyFromHourlyRate(NetworkLBUnit), "an estimate: a quiet API stays below one unit")

@@ -15,10 +15,12 @@ import (
 )
 
 const (
-	// launcherName is argv[0] of the launcher, and launchVariable holds its [launchSpec] as JSON.
+	// launcherName is argv[0] of the launcher: a child copy of this executable that confines itself and then execs the sandboxed
+	// program. launchVariable holds its [launchSpec] as JSON.
 	launcherName   = "quorate-sandbox"
 	launchVariable = "QUORATE_SANDBOX_LAUNCH"
-	// controlFD is the launcher's socket to the supervisor. It carries listenerMessage with the seccomp listener, and errors.
+	// controlFD is the launcher's socket to the supervisor, the parent process that decides on some of the program's system
+	// calls. It carries listenerMessage with the seccomp listener, and errors.
 	controlFD       = 3
 	listenerMessage = "listener"
 )
@@ -31,7 +33,7 @@ type launchSpec struct {
 	Dynamic bool
 	// MaxMapping is the size of the largest writable mapping, in bytes.
 	MaxMapping uint32
-	// MapsFiles adds [databaseCalls].
+	// MapsFiles also allows the system calls that an embedded database needs, such as read-only shared file mappings.
 	MapsFiles bool
 }
 

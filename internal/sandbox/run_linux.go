@@ -20,7 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A setupError is the launcher's report that it could not confine itself or start the program.
+// A setupError is the report of the launcher (the child process that sets up the sandbox) that it could not confine itself or
+// start the program.
 type setupError string
 
 func (e setupError) Error() string { return string(e) }
@@ -98,7 +99,8 @@ func runConfined(ctx context.Context, r *run) error {
 	return r.explainExit(err)
 }
 
-// encodeLaunch returns the [launchSpec] of a run as JSON. It fails if the program is not an ELF binary.
+// encodeLaunch returns, as JSON, what the launcher needs to know: the program, its arguments, environment and mapping limits. It
+// fails if the program is not an ELF binary.
 func encodeLaunch(r *run) (string, error) {
 	l := launchSpec{Path: r.Path, Args: r.Args, Env: r.environment(proxyAddress), MaxMapping: uint32(min(r.Limits.Memory/4, 1<<31)), MapsFiles: r.Limits.MappedFiles > 0}
 	if r.Path != "" {

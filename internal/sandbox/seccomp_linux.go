@@ -49,7 +49,8 @@ func argHigh(i uint32, test bpf.JumpTest, value uint32) condition {
 	return condition{argsOffset + 8*i + 4, test, value}
 }
 
-// supervisedCalls returns the rules that forward system calls to [supervisor.decideSyscall].
+// supervisedCalls returns the rules that forward system calls to the supervisor: the parent process, which counts them against
+// the limits or emulates them.
 func supervisedCalls() []rule {
 	rules := []rule{newRule(unix.SYS_OPENAT, notify, argLow(2, bpf.JumpBitsSet, unix.O_CREAT|unix.O_TMPFILE&^unix.O_DIRECTORY))}
 	for _, call := range []uint32{

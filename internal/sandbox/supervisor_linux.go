@@ -48,8 +48,9 @@ const (
 // proxyAddress exists only inside the sandbox. Nothing listens there, so no other process can use the proxy.
 var proxyAddress = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1).To4(), Port: 3128}
 
-// A supervisor answers the system calls that the filter sends to it. What it permits depends only on the values of
-// arguments, which the program cannot change after the check, and never on memory that they point to.
+// A supervisor runs in the parent process, and answers the sandboxed program's system calls that the seccomp filter forwards.
+// What it permits depends only on the values of arguments, which the program cannot change after the check, and never on memory
+// that they point to.
 type supervisor struct {
 	*run
 	pid, listener   int
@@ -200,8 +201,8 @@ func (s *supervisor) chargeThread(flags uint64) error {
 	return nil
 }
 
-// setRlimits sets the program's rlimits while the launcher is blocked in exec. They cannot be set earlier, because the launcher
-// itself may need more than the program gets.
+// setRlimits sets the program's rlimits while the launcher (the child process that sets up the sandbox) is blocked in exec. They
+// cannot be set earlier, because the launcher itself may need more than the program gets.
 func (s *supervisor) setRlimits() error {
 	for resource, value := range map[int]int64{
 		unix.RLIMIT_DATA:       s.Limits.Memory,

@@ -1,7 +1,7 @@
 // Package zoneloss computes the impact on a cluster of losing each of its availability zones.
 //
-// [Assess] is a pure function of a topology, and [Regressions] compares two of its results. Both describe the layout, and
-// assume that everything outside the lost zone is healthy.
+// [Assess] is a pure function of a topology (the cluster's AWS resources), and [Regressions] compares two of its results. Both
+// describe the layout, and assume that everything outside the lost zone is healthy.
 package zoneloss
 
 import (

@@ -90,8 +90,8 @@ type Provider struct {
 	cache sync.Map // values read from state stores and STS; see readThroughCache
 	// immutable caches data that never changes in AWS. Access it through cacheOf.
 	immutable *durable.Cache
-	// inventories maps an [Account] to its inventory. transports maps a cluster name to the HTTP transport that was last used for
-	// its Kubernetes API.
+	// inventories maps an [Account] to the shared list of its AWS resources. transports maps a cluster name to the HTTP transport
+	// that was last used for its Kubernetes API.
 	inventories, transports sync.Map
 
 	mu       sync.Mutex
@@ -137,7 +137,8 @@ func (p *Provider) TrimClients(limit int) {
 	}
 }
 
-// An Account is a combination of region and IAM role. Clusters with the same Account share their clients and their inventory.
+// An Account is a combination of region and IAM role. Clusters with the same Account share their clients and their list of AWS
+// resources.
 type Account struct {
 	Region string
 	// Role and ExternalID are empty for the default credentials.
@@ -168,7 +169,7 @@ type accountClients struct {
 // clients holds the AWS clients and the current lease of one cluster.
 type clients struct {
 	*accountClients
-	// lease is the lease of the running reconcile. It is nil before the first reconcile.
+	// lease is the lock on the cluster that the running reconcile holds. It is nil before the first reconcile.
 	lease atomic.Pointer[lease.Lease]
 }
 
@@ -182,7 +183,7 @@ func (c *clients) requireLease(ctx context.Context, operation string) error {
 }
 
 // guardClusterWrite guards changes to Kubernetes and etcd. Like requireLease, it needs the lease. It also rejects changes from a
-// reconcile that only polls.
+// reconcile that runs mostly on cached AWS responses.
 func (c *clients) guardClusterWrite(ctx context.Context, operation string) error {
 	if err := awsapi.CheckFresh(ctx); err != nil {
 		return err
@@ -313,8 +314,9 @@ type cacheEntry struct {
 // cacheTTL is how long readThroughCache keeps a value. It is shorter than the rollout between two steps of a CA key rotation.
 const cacheTTL = 5 * time.Minute
 
-// readThroughCache returns the cached value for key, and calls read if it is missing or expired. Under [WithCachedKeys], entries
-// never expire and a cached access-denied error is returned too. Otherwise a denied read is always retried.
+// readThroughCache returns the cached value for key, and calls read if it is missing or expired. If ctx is from [WithCachedKeys],
+// as for health probes, entries never expire and a cached access-denied error is returned too. Otherwise a denied read is always
+// retried.
 func readThroughCache[T any](ctx context.Context, p *Provider, key string, read func() (T, error)) (T, error) {
 	if found, ok := p.cache.Load(key); ok {
 		entry := found.(cacheEntry)

@@ -27,7 +27,7 @@ func (p *Provider) loadBackups(ctx context.Context, settings desired.Settings) (
 	return client.Load(ctx, settings)
 }
 
-// EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes; see [vitals.ReadEtcdSnapshots].
+// EtcdSnapshots lists the EBS snapshots of the cluster's etcd volumes.
 func (p *Provider) EtcdSnapshots(ctx context.Context, cluster desired.Cluster) ([]vitals.EtcdSnapshot, error) {
 	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {

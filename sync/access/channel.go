@@ -12,7 +12,7 @@ func NewChannelFetcher() channel.Fetch {
 	return channel.NewFetcher(os.Getenv("AWS_ENDPOINT_URL"), strings.Fields(os.Getenv("QUORATE_CHECKSUM_HOSTS"))...)
 }
 
-// Channels returns the function that fetches kops channels, or its replacement from the [Environment].
+// Channels returns the function that fetches kops channels, or the replacement that a test or the demo has configured.
 func (p *Provider) Channels() channel.Fetch {
 	if replaced := p.cfg.Environment.Channel; replaced != nil {
 		return replaced

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/sync/queue"
 )
 
-// Inventory returns the resource inventory that all clusters of c's [Account] share. It makes no request.
+// Inventory returns the list of AWS resources that all clusters with c's region and IAM role share. It makes no request.
 func (p *Provider) Inventory(c desired.Cluster) *inventory.Account {
 	key := p.AccountOf(c)
 	name := c.Name
@@ -30,8 +30,8 @@ func (p *Provider) Inventory(c desired.Cluster) *inventory.Account {
 	return known.(*inventory.Account)
 }
 
-// Disconnect closes the idle connections to a cluster's Kubernetes API. A fleet would otherwise keep one open for each cluster that
-// was checked in the last 90 seconds.
+// Disconnect closes the idle connections to a cluster's Kubernetes API. A service with many clusters would otherwise keep one
+// open for each cluster that was checked in the last 90 seconds.
 func (p *Provider) Disconnect(cluster string) {
 	if transport, found := p.transports.LoadAndDelete(cluster); found {
 		utilnet.CloseIdleConnectionsFor(transport.(http.RoundTripper))
@@ -46,7 +46,8 @@ func WithCachedKeys(ctx context.Context) context.Context {
 	return context.WithValue(ctx, cachedKeysKey{}, true)
 }
 
-// blockingTransport marks each request as blocking in the work queue, so that an unresponsive cluster does not tie up a worker.
+// blockingTransport tells the service's work queue when a request to a cluster starts and ends. The queue frees the worker of a
+// slow request, so that an unresponsive cluster does not delay the others.
 type blockingTransport struct{ next http.RoundTripper }
 
 func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -54,7 +55,8 @@ func (b blockingTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return b.next.RoundTrip(request)
 }
 
-// blockingDialer marks each connection attempt to etcd as blocking in the work queue, like [blockingTransport].
+// blockingDialer returns a dialer that tells the work queue about each connection attempt to etcd, so that a slow one does not
+// tie up a worker.
 func blockingDialer(dial Dialer) Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		defer queue.BeginBlockingCall(ctx)()

@@ -21,7 +21,7 @@ import (
 // kopsVariables are the environment variables that kops copies into the boot configuration of instances.
 var kopsVariables = []string{"KOPS_BASE_URL", "KOPS_FEATURE_FLAGS", "S3_ENDPOINT", "S3_REGION", "S3_ACCESS_KEY_ID", "S3_SECRET_ACCESS_KEY"}
 
-// Renderer returns the renderer that runs kops, or its replacement from the [Environment].
+// Renderer returns the renderer that runs kops, or the replacement that a test or the demo has configured.
 func (p *Provider) Renderer() (bootfiles.Renderer, error) {
 	if replaced := p.cfg.Environment.Renderer; replaced != nil {
 		return replaced, nil
@@ -53,8 +53,8 @@ func (p *Provider) InstalledKopsRenderer() (*rendering.Renderer, error) {
 	return p.renderer, nil
 }
 
-// NewOfflineRenderer returns a renderer for commands that use no network. It can only render sketches, which need no data from
-// AWS.
+// NewOfflineRenderer returns a renderer for commands that use no network. It can only run kops on the manifests alone, without
+// data from AWS.
 func NewOfflineRenderer() (*rendering.Renderer, error) {
 	config, err := rendererConfig()
 	return rendering.New(config), err

@@ -43,7 +43,7 @@ func NewKopsFinder() (*kopsbin.Finder, error) {
 	return finder.(*kopsbin.Finder), nil
 }
 
-// FindKops returns a version of kops from the sources that the environment allows; see [kopsbin.Finder.Find].
+// FindKops returns the kops binary of the given version, from the sources that the environment variables allow.
 func FindKops(ctx context.Context, version string) (kopsbin.Binary, error) {
 	finder, err := NewKopsFinder()
 	if err != nil {

@@ -16,8 +16,9 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// LeaseTimeVariable names the environment variable that shortens all leases of a process, as a Go duration. It is for
-// simulated regions, whose reads lag less than those of AWS.
+// LeaseTimeVariable names the environment variable that shortens all leases of a process, as a Go duration. A lease is an
+// expiring lock, such as the one that lets only one process change a cluster. It is for simulated regions, whose reads lag less
+// than those of AWS.
 const LeaseTimeVariable = "QUORATE_LEASE_TIME"
 
 // ClockSkewVariable names the environment variable that shifts [LeaseClock] by a Go duration. Tests use it to show that clock

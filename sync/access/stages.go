@@ -95,7 +95,8 @@ func (p *Provider) OpenUpgradeAPI(ctx context.Context, cluster desired.Cluster) 
 	return kube.PortForwarder{Cluster: *api, Config: func(ctx context.Context) (*rest.Config, error) { return p.streamConfig(ctx, cluster) }}, nil
 }
 
-// Applier returns an applier for the cluster. Its clients can make changes only while the given lease is held.
+// Applier returns an applier for the cluster. Its clients can make changes only while this process has the given lease, the lock
+// on the cluster.
 func (p *Provider) Applier(ctx context.Context, cluster desired.Cluster, commit string, held *lease.Lease) (reconcile.Applier, error) {
 	c, err := p.connect(ctx, cluster)
 	if err != nil {
@@ -133,8 +134,8 @@ type keyMaker interface {
 // rolloutDocument is the record of the latest rollout, in the cluster's folder of Quorate's state.
 const rolloutDocument = "rollout.json"
 
-// rolloutRecords implements [monitor.Records] with rolloutDocument. Only the lease holder writes the document, so it is cached
-// until the next write.
+// rolloutRecords loads and saves the record of a cluster's latest rollout. Only the lease holder writes the document, so it is
+// cached until the next write.
 type rolloutRecords struct {
 	provider *Provider
 	cluster  desired.Cluster
@@ -231,7 +232,7 @@ func (p *Provider) Sources(ctx context.Context, cluster desired.Cluster) (checku
 	if err != nil {
 		return checkup.Sources{}, err
 	}
-	// Skip the preflight checks. They predict whether a plan would succeed, which says nothing about health.
+	// Skip the checks that predict whether AWS would accept a plan, which says nothing about health.
 	planner.Preflight = func(context.Context, preflight.Input) (preflight.Findings, error) { return preflight.Findings{}, nil }
 	planner.Backups = nil
 	c, err := p.connect(ctx, cluster)

@@ -31,8 +31,8 @@ func KopsSchema(ctx context.Context) desired.SchemaFunc {
 	}
 }
 
-// KopsSchema is like the package-level [KopsSchema]. If the [Environment] replaces kops, it returns Environment.Schema, which may
-// be nil.
+// KopsSchema returns a function that asks kops which manifest fields it knows. If a test or the demo replaces kops, it returns
+// Environment.Schema, which may be nil.
 func (p *Provider) KopsSchema(ctx context.Context) desired.SchemaFunc {
 	if e := p.cfg.Environment; e.Renderer != nil || e.Kops != nil {
 		return e.Schema

@@ -46,7 +46,8 @@ type document struct {
 	// Rollouts holds the requested rolling updates, by cluster and instance group. Instances launched before the time are
 	// replaced.
 	Rollouts map[string]map[string]time.Time `json:"rollouts"`
-	// UpgradeSteps and Upgrades are oldest first.
+	// UpgradeSteps has the intermediate Kubernetes versions that the plans of pull requests showed. Upgrades has the upgrade pull
+	// requests that the service opened. Both are oldest first.
 	UpgradeSteps []reviewedSteps      `json:"upgradeSteps,omitempty"`
 	Upgrades     []UpgradePullRequest `json:"upgradePullRequests,omitempty"`
 }
@@ -131,7 +132,8 @@ func (s *Store) RequestRollout(cluster, group string, before time.Time) error {
 	})
 }
 
-// WithRollouts returns a copy of c that includes its requested rolling updates and its reviewed upgrade steps.
+// WithRollouts returns a copy of c that includes the rolling updates that users have requested, and the intermediate Kubernetes
+// versions that reviewers saw in the plan of the same manifests.
 func (s *Store) WithRollouts(c desired.Cluster) desired.Cluster {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,10 +5,12 @@ import (
 	"slices"
 )
 
-// maxUpgrades limits the length of document.UpgradeSteps and of document.Upgrades. The oldest entries are dropped first.
+// maxUpgrades limits how many reviewed upgrade plans, and how many upgrade pull requests, are stored. The oldest entries are
+// dropped first.
 const maxUpgrades = 200
 
-// reviewedSteps are the upgrade steps that a pull request's plan showed. Manifest is the digest of the planned manifests.
+// reviewedSteps are the intermediate Kubernetes versions, by minor version, that a pull request's plan showed for an upgrade
+// across several minor versions. Manifest is the digest of the planned manifests.
 type reviewedSteps struct {
 	Manifest string         `json:"manifestDigest"`
 	Steps    map[int]string `json:"steps"`

@@ -14,8 +14,8 @@ const (
 	backupFailureAge = 24 * time.Hour
 )
 
-// checkBackups checks the age of the newest copy of each etcd cluster, and the result of its latest verification. A copy is an
-// etcd-manager backup or a volume snapshot.
+// checkBackups checks the age of the newest copy of each etcd cluster, and the result of its latest verification, a trial restore
+// of a backup. A copy is an etcd-manager backup or a volume snapshot.
 func checkBackups(f Facts) []Finding {
 	var found []Finding
 	for _, c := range f.Backups {

@@ -16,16 +16,16 @@ import (
 
 const drainsCheck = "drains"
 
-// A Drain is a node that is being drained or was set aside. If the nodes could not be listed, there is one Drain with only
-// ReadError set.
+// A Drain is a node that is being drained, or whose drain was blocked and is retried after the other nodes. If the nodes could
+// not be listed, there is one Drain with only ReadError set.
 type Drain struct {
 	Node  kube.Node
 	Group topology.Ref
 	// Blockers are what blocks the eviction of the node's pods.
 	Blockers []kube.DrainBlocker
-	// Owners are the owners of the first obstacle's pods, as KIND/NAME.
+	// Owners are the owners of the first blocker's pods, as KIND/NAME.
 	Owners []string
-	// ReadError is the error that kept the nodes or the obstacles from being read.
+	// ReadError is the error that kept the nodes or the blockers from being read.
 	ReadError string
 }
 

@@ -31,7 +31,8 @@ func (f Fact[T]) Known() bool { return f.Unknown == "" }
 
 // Facts is everything that the checks know about a cluster.
 type Facts struct {
-	// Planned is the result of planning. Except for Digest and At, the fields from here to WaitingRestore are derived from it.
+	// Planned is the result of comparing the manifests with AWS. Except for Digest and At, the fields from here to WaitingRestore
+	// are derived from it.
 	Planned reconcile.Planned
 	// Digest is the hash of the manifests.
 	Digest  string
@@ -43,14 +44,15 @@ type Facts struct {
 	Steps []order.Step
 	// PlanFailure is why there is no plan, if the cluster was only observed.
 	PlanFailure condition.Condition
-	// Unconfirmed is set for a plan that waits for a confirmation, and Drift for drift that is only reported.
+	// Unconfirmed is set for a plan that waits for a user's confirmation, and Drift for changes made outside Git that Quorate
+	// reports but does not correct.
 	Unconfirmed, Drift condition.Condition
-	// Halted is set if a rollout has halted, and these manifests do not end the halt.
+	// Halted is set if a rollout has stopped after a health failure, and these manifests neither fix nor retry it.
 	Halted bool
-	// Stopped is set if the control plane is scaled to zero, as the manifests ask. Only the manifest and lease checks run
-	// then.
+	// Stopped is set if the control plane is scaled to zero, as the manifests ask. Only the checks of the manifests and of the
+	// cluster's lease (its lock) run then.
 	Stopped bool
-	// Deregistered has a condition for each pinned AMI that no longer exists.
+	// Deregistered has a condition for each AMI that a group uses and that no longer exists.
 	Deregistered []condition.Condition
 	// Restoring is zero unless etcd is being restored.
 	Restoring condition.Condition
@@ -58,9 +60,10 @@ type Facts struct {
 	WaitingRestore condition.Condition
 	ControlPlane   Fact[ControlPlaneFacts]
 	LeaseHolder    Fact[Holder]
-	// Service is zero if no service has ever reported on the cluster, or if its status cannot be read.
+	// Service is what quorate run last stored about the cluster. It is zero if no service has ever reported on the cluster, or if
+	// its status cannot be read.
 	Service Service
-	// Drains are the nodes that are being drained, or were set aside, sorted by name.
+	// Drains are the nodes that are being drained, or whose drain is postponed, sorted by name.
 	Drains []Drain
 	Groups Fact[[]vitals.Group]
 	// Kubernetes is unknown without access to the cluster's API.
@@ -88,7 +91,7 @@ type Service struct {
 	Running, Stopped bool
 }
 
-// ControlPlaneFacts is the status of the control plane, with the repair advice for all groups.
+// ControlPlaneFacts is the status of the control plane, with the next repair action for each group that needs one.
 type ControlPlaneFacts struct {
 	Status controlplane.Status
 	Advice []repair.Advice
@@ -108,7 +111,7 @@ type BackupTimes struct {
 	Store string
 	// Backup and Snapshot are the times of the newest complete backup and volume snapshot. Each is zero if there is none.
 	Backup, Snapshot Fact[time.Time]
-	// Status is nil unless backup verification is enabled.
+	// Status has the backups and the results of their trial restores. It is nil unless backup verification is enabled.
 	Status *backups.Status
 }
 

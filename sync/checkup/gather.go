@@ -31,25 +31,24 @@ import (
 
 // Sources are the read-only functions and clients that facts are gathered from.
 type Sources struct {
-	// Plan observes AWS and compares it with the manifests; see [reconcile.Planner.Inspect]. If it fails, no other source is
-	// read.
+	// Plan observes AWS and compares it with the manifests. If it fails, no other source is read.
 	Plan func(context.Context, desired.Cluster) (reconcile.Planned, error)
-	// Advise observes the control plane, and returns the repair advice for all groups; see [apply.Watcher.Advise].
+	// Advise observes the control plane, and returns the next repair action for each group that needs one.
 	Advise  func(context.Context, apply.Input) (controlplane.Status, []repair.Advice, error)
 	Groups  func(ctx context.Context, cluster string) ([]vitals.Group, error)
 	Holder  func(context.Context, desired.Cluster) (Holder, error)
 	Service func(context.Context, desired.Cluster) (Service, error)
-	// InspectStatus builds a status from an inspection; see [reconcile.Planner.InspectStatus].
+	// InspectStatus builds the cluster's status from what was observed, in the same way as a reconcile.
 	InspectStatus func(context.Context, reconcile.Inspection) status.Status
 	Snapshots     func(ctx context.Context, volumes []string) ([]vitals.Snapshot, error)
 	// Kubernetes is nil without access to the cluster's API.
 	Kubernetes KubernetesAPI
-	// Backups lists the backups of each etcd cluster; see [backups.Client.Load].
+	// Backups lists the backups of each etcd cluster, with the results of verifying them.
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
 	// Authority reads the CA certificates from the state store. It reads no private key.
 	Authority func(context.Context, desired.Cluster) ([]*x509.Certificate, error)
-	// Forward connects to a port of an instance through the Kubernetes API, as in [etcdclient.Prober]. It is tried before
-	// Dial, and is nil without access to Kubernetes.
+	// Forward connects to a port of an instance by port forwarding through the Kubernetes API. It is tried before Dial, and is
+	// nil without access to Kubernetes.
 	Forward func(ctx context.Context, etcd, instance string, port uint16) (net.Conn, error)
 	// Dial connects to instances by their private addresses.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)

@@ -43,11 +43,11 @@ type Report struct {
 	Cluster string    `json:"cluster"`
 	Region  string    `json:"region"`
 	At      time.Time `json:"at"`
-	// Status is nil in a report of quorate doctor.
+	// Status is the cluster's health and whether it matches its manifests. It is nil in a report of quorate doctor.
 	Status *status.Status `json:"status,omitempty"`
 	// Healthy is true if nothing failed and nothing is unknown; warnings do not count.
 	Healthy bool `json:"healthy"`
-	// Stopped is true if the cluster is at zero, as its manifests ask. That is a healthy state.
+	// Stopped is true if the cluster is scaled to zero, as its manifests ask. That is a healthy state.
 	Stopped  bool      `json:"stopped,omitempty"`
 	Findings []Finding `json:"findings"`
 	// ZoneLoss is what the loss of each zone would cost. It has no effect on Healthy.
@@ -56,8 +56,8 @@ type Report struct {
 	SkippedChecks []string `json:"without,omitempty"`
 }
 
-// withStatus returns the report with the cluster's status. It drops the zone loss table unless health is steady, because the
-// table assumes that nothing has failed yet.
+// withStatus returns the report with the cluster's status. It drops the zone loss table unless the cluster is healthy and no node
+// is starting or being replaced, because the table assumes that nothing has failed yet.
 func (r Report) withStatus(s status.Status) Report {
 	s.Layout = status.Layout{}
 	r.Status = &s

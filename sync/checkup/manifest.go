@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// checkLease reports which process has the cluster's lease. If the lease is unreadable, no process can change the cluster.
+// checkLease reports which process has the cluster's lease, the lock that allows it to make changes. If the lease is unreadable,
+// no process can change the cluster.
 func checkLease(f Facts) []Finding {
 	if !f.LeaseHolder.Known() {
 		unseen := condition.Of(condition.LeaseUnreadable, "why", f.LeaseHolder.Unknown)

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// checkRepairs reports what is wrong with groups, by the same rules as the service. A problem that only an operator can repair
-// is a failure. One that AWS or Quorate is repairing is a warning.
+// checkRepairs reports the Auto Scaling groups that need a repair, judged in the same way as by quorate run. A problem that only
+// an operator can repair is a failure. One that AWS or Quorate is repairing is a warning.
 func checkRepairs(f Facts) []Finding {
 	if !f.ControlPlane.Known() {
 		return []Finding{unknownFinding("", "what is wrong with the groups: "+f.ControlPlane.Unknown, "")}

@@ -33,8 +33,9 @@ func (s Sources) Check(ctx context.Context, c desired.Cluster, without ...string
 	return RunChecks(f, without...).withStatus(s.buildStatus(ctx, f)), nil
 }
 
-// buildStatus builds the status with the health that this command has observed. It takes the sync state from a running service
-// if that is current, because only the service knows its rules, its failures and its Git host.
+// buildStatus builds the status with the health that this command has observed. It takes the sync state (whether the manifests
+// are applied, and what that waits for) from a running service if that is current, because only the service knows its approval
+// rules, its failures and its Git host.
 func (s Sources) buildStatus(ctx context.Context, f Facts) status.Status {
 	in := reconcile.Inspection{Planned: f.Planned, Report: f.expectedReport(), Unattended: f.unattendedReason()}
 	if f.Service.Running {
@@ -66,7 +67,8 @@ func (f Facts) isServiceCurrent() bool {
 	return service.Digest == "" || service.Digest == f.Digest
 }
 
-// expectedReport returns the report that a reconcile would have before its first step.
+// expectedReport returns what a reconcile would report before changing anything: the control plane's status, the repairs that are
+// due, and what it would wait for.
 func (f Facts) expectedReport() apply.Report {
 	report := apply.Report{Halted: f.Halted, NotReady: f.listWaits()}
 	if seen := f.ControlPlane.Value.Status; f.ControlPlane.Known() && len(seen.Nodes) > 0 {

@@ -26,7 +26,8 @@ func (f Facts) listWaits() []condition.Condition {
 	return slices.Concat(f.leaseWaits(), f.controlPlaneWaits(), f.listDrainWaits(), f.workerWaits(), f.rolloutWaits(), f.upgradeWaits(), f.pendingChangeWaits())
 }
 
-// leaseWaits returns a condition if the lease cannot be read. No process can take the lease then, so nothing can change.
+// leaseWaits returns a condition if the cluster's lease, the lock that a process needs to change it, cannot be read. No process
+// can take the lease then, so nothing can change.
 func (f Facts) leaseWaits() []condition.Condition {
 	if f.LeaseHolder.Unknown == "" {
 		return nil
@@ -34,7 +35,7 @@ func (f Facts) leaseWaits() []condition.Condition {
 	return []condition.Condition{condition.Of(condition.LeaseUnreadable, "why", f.LeaseHolder.Unknown)}
 }
 
-// deletionWaits returns a condition for each foreign resource that blocks the deletion of the cluster.
+// deletionWaits returns a condition for each resource outside Quorate's control that blocks the deletion of the cluster.
 func (f Facts) deletionWaits() (all []condition.Condition) {
 	for _, l := range f.State.Leftovers {
 		if l.BlocksDeletion && !f.Plan.Empty() {
@@ -44,8 +45,8 @@ func (f Facts) deletionWaits() (all []condition.Condition) {
 	return all
 }
 
-// observedAdvice returns the repair advice, except for groups that could not be observed. Those are reported once, for the
-// whole control plane.
+// observedAdvice returns the repair advice (the next repair action for each group), except for groups that could not be observed.
+// Those are reported once, for the whole control plane.
 func (f Facts) observedAdvice() []repair.Advice {
 	return slices.DeleteFunc(slices.Clone(f.ControlPlane.Value.Advice), func(a repair.Advice) bool { return a.Reason.IsUnobservable() })
 }
@@ -129,7 +130,8 @@ func (f Facts) workerWaits() []condition.Condition {
 	return all
 }
 
-// upgradeWaits returns the current upgrade step, if the manifests ask for an upgrade across several Kubernetes minor versions.
+// upgradeWaits returns a condition that names the version being rolled out now, if the manifests ask for an upgrade across
+// several Kubernetes minor versions.
 func (f Facts) upgradeWaits() []condition.Condition {
 	if f.Plan.UpgradeStep == nil {
 		return nil
@@ -137,8 +139,8 @@ func (f Facts) upgradeWaits() []condition.Condition {
 	return []condition.Condition{condition.Of(condition.UpgradeSteps, "step", f.Plan.UpgradeStep)}
 }
 
-// rolloutWaits returns the progress of the rollout, with the quorum gate's verdict on the next control-plane node. It returns
-// nothing for a halted rollout, which the halt's own condition describes.
+// rolloutWaits returns the progress of the rollout, and whether etcd would keep its quorum without the next control-plane node.
+// It returns nothing for a rollout that has halted after a health failure, because another condition describes that.
 func (f Facts) rolloutWaits() []condition.Condition {
 	if f.Halted {
 		return nil
@@ -158,7 +160,7 @@ func (f Facts) rolloutWaits() []condition.Condition {
 			gate, refusal = f.describeGate()
 		}
 		c := condition.Of(condition.RollProgress, "what", part.what, "done", done, "total", total, "gate", gate)
-		if refusal.Code != "" { // waiting will not open the gate, and the refusal says who must act
+		if refusal.Code != "" { // waiting will not help, and the refusal says who must act
 			c = refusal.Prefix(c.String())
 		}
 		all = append(all, c)
@@ -189,8 +191,8 @@ func (f Facts) countUpdatedInstances(controlPlane bool) (done, total int) {
 	return done, total
 }
 
-// describeGate returns the quorum gate's verdict on the control-plane node that the plan replaces next, as a suffix for a
-// message. If the gate refuses, the reason is returned as refusal and is not part of the text.
+// describeGate says whether etcd can spare the control-plane node that the plan replaces next, as a suffix for a message. If it
+// cannot, and waiting will not help, the reason is returned as refusal and is not part of the text.
 func (f Facts) describeGate() (text string, refusal condition.Condition) {
 	next := slices.IndexFunc(f.Steps, func(s order.Step) bool { return s.Zone != "" && len(s.Change.Old) > 0 })
 	if next < 0 || f.ControlPlane.Unknown != "" {
@@ -223,8 +225,8 @@ func (f Facts) describeSteps() string {
 	return fmt.Sprintf("%d changes are to be made, first %s", len(steps), steps[0].Change.Ref)
 }
 
-// pendingChangeWaits returns a condition that says which process will apply the pending changes. If no process will, see
-// [Facts.unattendedReason].
+// pendingChangeWaits returns a condition that says which process will apply the pending changes. It returns nil if no process
+// will, or if the changes wait for a pause to end or for a user's confirmation.
 func (f Facts) pendingChangeWaits() []condition.Condition {
 	switch changes := f.describeSteps(); {
 	case changes == "", f.Cluster.Policy.Paused != "", f.Unconfirmed.Code != "":

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// Standbys write their reports, and the leader reads them, once per round. A round is half a lease time: 10 s by default.
+// Once per round, each standby replica reports which of its dependencies work, and the leader reads the reports. A round is half
+// the duration of the leader's lease: 10 s by default.
 const (
 	roundsPerLease = 2
 	// roundsToResign is the number of consecutive rounds in which a standby must be healthier before the leader resigns. It rides
@@ -24,7 +25,8 @@ const (
 	roundsWithoutStore = 6
 	// roundsPerQuietCheck is how often a leader with no standby and no errors checks for a standby: every 30 s by default.
 	roundsPerQuietCheck = 3
-	// standbysFile is in the state folder, so that writing it proves that a standby may also write the other documents.
+	// standbysFile is in the S3 folder of the leader's documents, so that writing it proves that a standby may also write the
+	// other documents.
 	standbysFile = "standbys.json"
 )
 
@@ -89,7 +91,7 @@ func (e *Elector) reportAsStandby(ctx context.Context, store *state.Store, check
 	}
 }
 
-// delayAcquire waits for acquireDelay, so that healthier services can take a free lease first.
+// delayAcquire waits if this service has failed a check or has resigned, so that healthier services can take a free lease first.
 func (e *Elector) delayAcquire(ctx context.Context, _ lease.Record) error {
 	e.mu.Lock()
 	delay := e.acquireDelay
@@ -98,8 +100,8 @@ func (e *Elector) delayAcquire(ctx context.Context, _ lease.Record) error {
 	return ctx.Err()
 }
 
-// Monitor starts watching the term in the background. It resigns if the state store stays unusable, or if a standby is healthier
-// than this service. check runs only while there is a standby.
+// Monitor checks in the background whether this service should remain the leader. It resigns if the state store stays unusable,
+// or if a standby is healthier than this service. check runs only while there is a standby.
 func (t *Term) Monitor(check Check) {
 	if t.lease == nil {
 		return

@@ -61,7 +61,8 @@ type Elector struct {
 	// location is the state store that has the lease, and notes is its .quorate folder.
 	location Location
 	notes    kopsstore.Notes
-	// announced is the set of other state stores to which the location has been written in this term.
+	// announced is the set of other state stores that have been told where the lease is during this term, the current period in
+	// which this service is the active one.
 	announced sync.Map
 
 	// acquireMu serializes the calls of IsActive.
@@ -137,8 +138,8 @@ func (e *Elector) Await(ctx context.Context, c Candidacy) *Term {
 	return nil
 }
 
-// onWait reports the lease that blocks this service, and when it expires if its holder is dead. It does nothing once a live
-// leader has been seen.
+// onWait logs and reports who has the lease that this service waits for, and when it expires if its holder is dead. It does
+// nothing once a live leader has been seen.
 func (e *Elector) onWait(held lease.Record, end time.Time) {
 	if e.sawLeader {
 		return

@@ -38,8 +38,8 @@ const stateFolder = "state/"
 
 func (e *Elector) newStateStore() *state.Store { return state.New(e.notes, e.Folder()+stateFolder) }
 
-// Folder returns the folder, inside .quorate, that all services with the same source share. It cannot collide with a cluster's
-// name.
+// Folder returns the folder, inside .quorate, that all replicas that watch the same repositories share. It cannot collide with a
+// cluster's name.
 func (e *Elector) Folder() string {
 	sum := sha256.Sum256([]byte(e.candidacy.Source))
 	return fmt.Sprintf("services/%x/", sum[:8])
@@ -118,7 +118,8 @@ func (e *Elector) resolveLocation(ctx context.Context, at Location) (Location, e
 	return at, err
 }
 
-// Announce writes the location of the lease to another state store. It does so at most once per store and term.
+// Announce writes the location of the lease to another state store. It does so at most once per store each time that this service
+// becomes the leader.
 func (e *Elector) Announce(ctx context.Context, to Location) error {
 	if _, done := e.announced.Load(to.Store()); done || to.Store() == e.location.Store() {
 		return nil
@@ -151,7 +152,7 @@ func isConclusive(err error) bool {
 }
 
 // Observe reads the leader's lease in folder, a value of [Elector.Folder]. It starts at one of the service's state stores, and
-// follows the pointer file if the lease is elsewhere. If there is no lease, the record is free.
+// follows the pointer file if the lease is elsewhere. If there is no lease, the record names no holder.
 func Observe(ctx context.Context, open func(context.Context, Location) (kopsstore.Notes, error), at Location, folder string) (lease.Record, error) {
 	notes, err := open(ctx, at)
 	if err != nil {

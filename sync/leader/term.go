@@ -72,8 +72,8 @@ func (e *Elector) startTerm(ctx context.Context, held *lease.Lease) *Term {
 	return t
 }
 
-// Resign ends the term because this service cannot work. It competes again after one lease time, so that a standby wins
-// if there is one.
+// Resign ends the term because this service cannot work. It competes again only after the full duration of a lease, so that a
+// standby wins if there is one.
 func (t *Term) Resign(reason error) {
 	e := t.elector
 	e.cfg.Log.Error("resigning", "reason", reason)

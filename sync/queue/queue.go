@@ -16,13 +16,13 @@ import (
 // A Priority orders jobs. Jobs of the same priority run in the order in which they were added.
 type Priority int
 
-// The numPriorities, from the highest down.
+// The priorities, from the highest down.
 const (
 	// Rollout is for repairs and changes in progress.
 	Rollout Priority = iota
 	// Push is for new commits and the commands of operators.
 	Push
-	// Check is for scheduled checks and for retries after a failure.
+	// Check is for scheduled drift checks and for retries after a failure.
 	Check
 	// Unreachable is for clusters that did not answer last time. These jobs take no worker, and have a limit of their own.
 	Unreachable

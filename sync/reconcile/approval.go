@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// evaluateRules asks the source's approval rules whether the plan may proceed. It returns nil if the plan has nothing to approve,
-// or if it is already refused or paused.
+// evaluateRules asks the approval rules of the manifests' source, such as a Git repository's quorate.yaml, whether the plan may
+// proceed. It returns nil if the plan has nothing to approve, or if it is already refused or paused.
 func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion.Decision {
 	needsApproval := len(planned.Steps) > 0 || planned.Plan.HasRelaxedSettings() || len(planned.Plan.Security) > 0
 	if !needsApproval || holdReason(Result{Planned: planned}).Code != "" {
@@ -34,7 +34,8 @@ func evaluateRules(ctx context.Context, req Request, planned Planned) *promotion
 	return &decision
 }
 
-// PromotionOutcome converts a reconcile result into the record that promotion rules use to decide about later environments.
+// PromotionOutcome converts a reconcile result into the record from which the approval rules decide whether the commit may move
+// on to later environments, such as from staging to production.
 func PromotionOutcome(r Result, c desired.Cluster, commit string) promotion.Outcome {
 	s := r.Status
 	why, transient := describePromotionProblem(r)

@@ -16,8 +16,8 @@ import (
 // checkBackups returns a finding for each missing, stale or corrupt etcd backup if the plan has an irreversible change. For any
 // other plan it makes no request. It never downloads a backup.
 func (p Planner) checkBackups(ctx context.Context, c desired.Cluster, planned Planned) (problems []preflight.Finding) {
-	// Prefer the last accepted settings. Otherwise a commit could skip the check by removing the annotation, or choose which
-	// backup stores are listed.
+	// Prefer the settings of the last manifests that were allowed to proceed. Otherwise a commit could skip the check by removing
+	// the annotation, or choose which backup stores are listed.
 	settings := planned.accepted
 	if settings.Name == "" {
 		settings = c.Settings()

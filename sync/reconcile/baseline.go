@@ -16,12 +16,12 @@ import (
 type Baseline struct {
 	AWS    *inventory.Baseline
 	health *apply.Checkpoint
-	// result keeps only the fields that metrics, drift statuses and promotion read.
+	// result keeps only the fields that the metrics, the drift commit status and the approval of later environments read.
 	result Result
 }
 
-// runRecording reconciles a cluster while it records the AWS responses. If the cluster has converged, the result gets a
-// [Baseline].
+// runRecording reconciles a cluster while it records the AWS responses. If AWS matches the manifests and nothing is left to do,
+// the result gets a [Baseline].
 func (r *Reconciler) runRecording(ctx context.Context, req Request) Result {
 	ctx, recorder := req.Inventory.Record(ctx, req.Cluster.Name)
 	req.findBalancers = recorder.FindBalancers
@@ -50,7 +50,8 @@ func checkSteady(r Result) error {
 	return nil
 }
 
-// newBaseline builds a baseline from a converged result and its recorded AWS responses. The error says why that is not possible.
+// newBaseline builds a baseline from a result with nothing left to do and its recorded AWS responses. The error says why that is
+// not possible.
 func (r *Reconciler) newBaseline(ctx context.Context, req Request, result Result, recorder *inventory.Recorder) (_ *Baseline, err error) {
 	defer condition.Recover(&err)
 	if err := checkSteady(result); err != nil {
@@ -91,8 +92,9 @@ func etcdState(all actual.State) (kept actual.State, err error) {
 	return kept, err
 }
 
-// QuickCheck probes the health of a cluster whose AWS resources still match its baseline. It takes no lease and changes nothing.
-// An error means that the cluster needs a full reconcile. It wraps [apply.ErrUnreachable] if the cluster cannot be reached.
+// QuickCheck probes the health of a cluster whose AWS resources still match its baseline. It is the cheap substitute for a
+// reconcile: it does not plan, lock or change the cluster. An error means that the cluster needs a full reconcile. It wraps
+// [apply.ErrUnreachable] if the cluster cannot be reached.
 func (r *Reconciler) QuickCheck(ctx context.Context, req Request, b *Baseline) (result Result, err error) {
 	defer condition.Recover(&err)
 	planner, err := r.cfg.Backend.Planner(ctx, req.Cluster)

@@ -34,7 +34,8 @@ type Memo struct {
 	responses                *awsapi.Cache
 	plannedChanges           changeSet
 	instances, configuration cacheUsage
-	// nextFreshness is the minimum freshness of the next reconcile.
+	// nextFreshness is the least that the next reconcile must read from AWS instead of the cache. The levels of freshness are:
+	// only what it waits for (a poll), also the instances, or everything.
 	nextFreshness awsapi.Freshness
 
 	lastReason    condition.Condition
@@ -65,8 +66,8 @@ func (m *Memo) UnchangedCount() int {
 // for a nil Memo.
 func (m *Memo) IsRolling() bool { return m != nil && m.rolloutActive }
 
-// memoFor returns the request's memo if the commit, the manifests and the lease are still the same, and otherwise a new one. A
-// different lease means that another process may have changed the cluster in between.
+// memoFor returns the request's memo if the commit, the manifests and the lease (the lock on the cluster) are still the same, and
+// otherwise a new one. A different lease means that another process may have changed the cluster in between.
 func memoFor(req Request) *Memo {
 	m := req.Memo
 	if m != nil && m.matches(req) {
@@ -79,7 +80,8 @@ func (m *Memo) matches(req Request) bool {
 	return m.commit == req.Commit && m.digest == req.Cluster.Digest && m.lease == req.Lease
 }
 
-// firstFreshness returns the cheapest freshness level that is worth trying for this reconcile.
+// firstFreshness returns how much this reconcile must read from AWS on its first attempt: everything, unless it only follows up
+// on a wait and the cache has not expired.
 func (m *Memo) firstFreshness(req Request, now time.Time) awsapi.Freshness {
 	switch {
 	case m.responses == nil, !req.IsFollowUp, req.Skip != nil, m.configuration.isExpired(now, configurationMaxAge, configurationMaxUses):
@@ -100,7 +102,7 @@ func (r *Reconciler) Run(ctx context.Context, req Request) Result {
 	return r.runWithCache(ctx, req)
 }
 
-// runWithCache repeats the reconcile at increasing freshness levels until its result is usable.
+// runWithCache repeats the reconcile, each time with fewer cached AWS responses, until its result is usable.
 func (r *Reconciler) runWithCache(ctx context.Context, req Request) Result {
 	began := r.cfg.Now()
 	req.Memo = memoFor(req)
@@ -135,7 +137,7 @@ func (r *Reconciler) reconcileAt(ctx context.Context, req Request, freshness aws
 	silent.cfg.OnPlan = func(Planned) {}
 	silent.cfg.OnStep = func(string, apply.Outcome) {}
 	memo := *req.Memo
-	memo.checked = new(*memo.checked) // preflight results from cached responses must not be kept
+	memo.checked = new(*memo.checked) // results of checks on cached responses must not be kept
 	req.Memo = &memo
 	req.cached = &cachedAttempt{attempt, freshness}
 
@@ -181,7 +183,7 @@ func (a *cachedAttempt) isSufficient(m *Memo, p Planned) bool {
 }
 
 // mayWrite reports whether the attempt may write Quorate's records. It is false for a poll, which is read-only, and for a cached
-// attempt outside Apply mode, which is about to be discarded.
+// attempt that does not apply its plan, because that attempt is about to be discarded.
 func (a *cachedAttempt) mayWrite(mode Mode) bool {
 	return a == nil || a.freshness != awsapi.Poll && mode == Apply
 }
@@ -253,8 +255,8 @@ func waitsForInstances(r Result) bool {
 	})
 }
 
-// needsAudit reports whether a step, a repair or a maintenance action changed something. Acted alone does not prove that, because
-// a repair also sets it when its request was refused.
+// needsAudit reports whether a step of the plan, a repair or etcd maintenance changed something, and so belongs in the audit log.
+// Acted alone does not prove that, because a repair also sets it when its request was refused.
 func needsAudit(r Result, changed awsapi.Changed) bool {
 	if !changed.AWS && !changed.Cluster {
 		return false
@@ -286,7 +288,8 @@ func (s changeSet) containsAll(other changeSet) bool {
 	return true
 }
 
-// planChecks caches the results of the preflight and the drain rehearsal, with the changes that they were run for.
+// planChecks caches the results of checking whether AWS would accept a plan and whether pods could be evicted, with the changes
+// that they were run for.
 type planChecks struct {
 	changes            changeSet
 	warnings, blockers []string

@@ -18,7 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// newLedger creates the ledger that collects the confirmation requests of one plan.
+// newLedger creates the ledger that collects the confirmation requests of one plan. A request stands for a risky action, which a
+// user confirms by adding the request's ID to the annotation quorate.dev/confirm.
 func newLedger(c desired.Cluster, state actual.State, accepted desired.Settings) *confirm.Ledger {
 	record := accepted.Confirmations
 	if record.Serial == 0 && hasAppliedTag(state) {
@@ -38,8 +39,8 @@ func (p Planned) AwaitsConfirmation() condition.Condition {
 	return p.UnconfirmedAction()
 }
 
-// UnconfirmedAction is like [Planned.AwaitsConfirmation], but ignores the first-plan confirmation. It is for a user who approves
-// the plan directly, as in quorate apply.
+// UnconfirmedAction is like [Planned.AwaitsConfirmation], but ignores the confirmation that Quorate's first plan for an existing
+// cluster needs. It is for a user who approves the plan directly, as in quorate apply.
 func (p Planned) UnconfirmedAction() condition.Condition {
 	switch {
 	case p.Plan.IsTeardown():
@@ -79,8 +80,8 @@ func (p Planned) unusedConfirmations() condition.Condition {
 // length.
 const maxUnusedLength = 100
 
-// reviewHalts finds the halted rollouts that may resume, because the manifests fix them or a retry is confirmed. It adds a retry
-// request to the ledger for each halt without a fix.
+// reviewHalts finds the rollouts that halted after a health failure and may now resume, because the manifests fix them or a retry
+// is confirmed. It adds a retry request to the ledger for each halt without a fix.
 func (p *Planned) reviewHalts() {
 	p.endedHalts = map[topology.Ref]repair.Mark{}
 	for _, group := range slices.SortedFunc(maps.Keys(p.State.Facts.Marks), topology.CompareRefs) {
@@ -104,8 +105,8 @@ func (p Planned) Halted() bool {
 	return false
 }
 
-// listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. The applier checks the same
-// requests.
+// listLeadershipRetries adds a retry request to the ledger for each stuck etcd leadership transfer. Applying the plan retries a
+// transfer only if its request is confirmed.
 func (p *Planned) listLeadershipRetries() {
 	if p.Status == nil {
 		return
@@ -117,15 +118,15 @@ func (p *Planned) listLeadershipRetries() {
 	}
 }
 
-// listHaltedRemoval adds a retry request to the ledger if the removal of nodes has halted. The applier checks the same request
-// before it removes more nodes.
+// listHaltedRemoval adds a retry request to the ledger if a scale-down of workers has halted because their pods may have nowhere
+// to run. No more nodes are removed until that request is confirmed.
 func (p Planner) listHaltedRemoval(ctx context.Context, planned *Planned) {
 	removes := slices.ContainsFunc(planned.Plan.Changes, func(c diff.Change) bool { return len(c.Surplus()) > 0 })
 	if !removes && !planned.Halted() {
 		return
 	}
 	request, halted, err := p.Watcher.HaltedRemoval(ctx, planned.confirmations.Scope)
-	if err == nil && halted { // errors are left for the applier to report
+	if err == nil && halted { // applying the plan reports the error
 		planned.confirmations.Add(request)
 	}
 }

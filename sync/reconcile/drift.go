@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// driftTracker creates the drift tracker for one reconcile. It keeps its history in the state store, or on the local disk in
-// plan-only mode.
+// driftTracker creates the tracker that finds drift, meaning changes to AWS that no commit asked for, during one reconcile. It
+// keeps its history in the state store, or on the local disk if the service only plans.
 func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Tracker, error) {
 	c := req.Cluster
 	tracker := &drift.Tracker{Role: drift.Operator, Log: r.cfg.Log}
@@ -35,7 +35,8 @@ func (r *Reconciler) driftTracker(ctx context.Context, req Request) (*drift.Trac
 	return tracker, err
 }
 
-// applyDriftPolicy sets the drift report, and removes from the plan the drift that must only be reported.
+// applyDriftPolicy sets the drift report, and removes from the plan the drift that the cluster's policy says to report rather
+// than correct.
 func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planned *Planned) error {
 	if !planned.compared || c.ConfigBase == "" {
 		return nil
@@ -54,7 +55,7 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 		Cluster: c, Have: planned.State.Topology, IDs: planned.State.Bindings, Plan: planned.Plan, Replan: planned.replan, ImageName: planned.imageName,
 		Requested: planned.requestedResources(), NeverApplied: !planned.wasApplied(), Confirmations: planned.confirmations, Now: planned.At,
 	}
-	if p.planOnly { // a plan-only service has a separate history, so the service that applies would not accept its IDs
+	if p.planOnly { // a plan-only service has a separate history, so the service that applies would reject its confirmation IDs
 		in.NeverApplied = true
 		in.Confirmations = nil
 	}
@@ -66,8 +67,8 @@ func (p Planner) applyDriftPolicy(ctx context.Context, c desired.Cluster, planne
 	return err
 }
 
-// requestedResources returns the resources whose changes are not drift, because a restore, a confirmed loss or
-// quorate.dev/replace-volume requires them.
+// requestedResources returns the resources whose changes are not drift, because they are needed to restore etcd, to recreate
+// resources whose loss a user has confirmed, or for quorate.dev/replace-volume.
 func (p Planned) requestedResources() (refs []topology.Ref) {
 	needed := map[topology.Ref]bool{}
 	if p.restore.isActive() {
@@ -89,7 +90,7 @@ func (p Planned) requestedResources() (refs []topology.Ref) {
 	return refs
 }
 
-// listRestoredResources returns the groups that a restore stops and starts, and the volumes that it replaces.
+// listRestoredResources returns the Auto Scaling groups that an etcd restore stops and starts, and the volumes that it replaces.
 func listRestoredResources(want topology.Topology) (refs []topology.Ref) {
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {
 		if group.Role.ServesAPI() {
@@ -136,7 +137,8 @@ func withReportedDrift(want topology.Topology, plan diff.Plan, report drift.Repo
 	return merged
 }
 
-// recordDriftStart saves which changes the manifests and confirmations request. It runs before the first change.
+// recordDriftStart saves which changes a commit or a user's confirmation asks for, so that later reconciles do not take them for
+// drift. It runs before the first change.
 func (w reconcileRun) recordDriftStart(ctx context.Context, r Result) error {
 	ctx = awsapi.WithConfiguration(ctx)
 	switch p := r.Planned; {
@@ -174,7 +176,8 @@ func (w reconcileRun) recordDriftEnd(ctx context.Context, r *Result) {
 	}
 }
 
-// setAppliedTag writes [topology.TagApplied] on the security groups that Quorate manages, unless the cluster already has the tag.
+// setAppliedTag tags the security groups that Quorate manages, as a record in AWS that it has fully applied the cluster at least
+// once. It does nothing if the cluster already has the tag.
 func (w reconcileRun) setAppliedTag(ctx context.Context, p Planned) error {
 	var ids []string
 	for _, group := range topology.Of[topology.SecurityGroup](p.State.Topology) {
@@ -224,6 +227,6 @@ func (p Planned) listReportedDrift() []diff.Change {
 	if p.Drift == nil {
 		return nil
 	}
-	// Unmanaged resources have neither Want nor Have, and are listed separately.
+	// Resources that were added outside Quorate have neither Want nor Have, and are listed separately.
 	return slices.DeleteFunc(slices.Clone(p.Drift.Blocked), func(c diff.Change) bool { return c.Want == nil && c.Have == nil })
 }

@@ -36,7 +36,8 @@ func (r *Reconciler) recordQuorum(c desired.Cluster, result Result) string {
 	return id
 }
 
-// watchEtcd saves etcd's outages and cluster ID in the restore log. If the ID has changed, it adds an alert to the result.
+// watchEtcd saves etcd's outages and cluster ID in the restore log, the cluster's stored record of etcd restores. If the ID has
+// changed unexpectedly, data may be lost, so it adds an alert to the result that blocks the plan until a user accepts the data.
 func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result) {
 	c := req.Cluster
 	known := &result.Planned.restore
@@ -70,8 +71,8 @@ func (r *Reconciler) watchEtcd(ctx context.Context, req Request, result *Result)
 	}
 }
 
-// describeAlert returns the condition for an unexpected change of etcd's data, and adds a request to accept that data to the
-// ledger. The condition is zero if there is no alert, or if the request is confirmed.
+// describeAlert returns the condition for an unexpected change of etcd's data, and adds a request to accept that data to ledger,
+// the list of actions that a user can confirm. The condition is zero if there is no alert, or if the request is confirmed.
 func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Condition, accepted bool) {
 	alert := etcd.Alert
 	if alert.Since.IsZero() {
@@ -90,8 +91,8 @@ func describeAlert(etcd restore.Etcd, ledger *confirm.Ledger) (why condition.Con
 	return why.WithSince(alert.Since), false
 }
 
-// resetEtcdRecord clears an accepted alert from the restore log. It also clears the cluster ID if the plan creates a new etcd
-// cluster.
+// resetEtcdRecord clears the alert from the restore log once a user has accepted etcd's new data. It also clears the cluster ID
+// if the plan creates a new etcd cluster.
 func (w reconcileRun) resetEtcdRecord(ctx context.Context, p Planned) error {
 	isNewCluster := p.restore.log.Etcd.ClusterID != "" && createsEtcdCluster(p.Plan)
 	if !isNewCluster && !p.restore.alertAccepted {

@@ -14,9 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It requests a
-// confirmation if the plan is disruptive. It returns nil for any other cluster, and for a deletion, whose annotation already is a
-// confirmation. See docs/adr/0034.
+// reviewFirstPlan explains the plan for a cluster that exists in AWS but that Quorate has never applied. It asks for a user's
+// confirmation if the plan is disruptive, meaning that it does more than add things. It returns nil for any other cluster, and
+// for a deletion, whose annotation already is a confirmation. See docs/adr/0034.
 func reviewFirstPlan(p Planned) *render.FirstPlan {
 	if !p.compared || p.wasApplied() {
 		return nil
@@ -158,7 +158,8 @@ func dependsOnEdit(plan diff.Plan, c diff.Change, edited map[string]bool) bool {
 	return edited[file.Path] || plan.Change(file.Ref()).Effect == diff.Delete
 }
 
-// changesBootFiles reports whether the change is for a group, or for the launch template of a group, whose boot files change.
+// changesBootFiles reports whether the change is for a group, or for the launch template of a group, whose boot files (the state
+// store files that its instances read at startup) change.
 func changesBootFiles(plan diff.Plan, c diff.Change) bool {
 	return slices.ContainsFunc(plan.Changes, func(other diff.Change) bool {
 		want, _ := other.Want.(topology.AutoScalingGroup)

@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// healthFacts caches a cluster's latest health report, and the data that a probe needs to check it again without calling AWS.
-// Cached values are replaced, never modified.
+// healthFacts caches a cluster's latest health report, and the data that a probe, a health check between reconciles, needs to
+// check it again without calling AWS. Cached values are replaced, never modified.
 type healthFacts struct {
 	report health.Report
 	// cluster has only the settings that are needed to connect to it.
@@ -150,8 +150,8 @@ func plannedDowntime(r Result) condition.Condition {
 	return condition.Condition{}
 }
 
-// withRolloutMarks adds to the intent the active rollouts that are recorded in Auto Scaling group tags, whichever process started
-// them.
+// withRolloutMarks adds to intent, which describes the disruption that Quorate causes on purpose, the active rollouts that are
+// recorded in Auto Scaling group tags, whichever process started them.
 func withRolloutMarks(intent health.Intent, state actual.State) health.Intent {
 	for _, group := range topology.Of[topology.AutoScalingGroup](state.Topology) {
 		marks := repair.ParseMarks(state.Facts.Marks[group.Ref()])
@@ -226,11 +226,11 @@ func listCriticalNamespaces(pods []kube.Pod) []string {
 	return slices.Sorted(maps.Keys(namespaces))
 }
 
-// awsFactsMaxAge is how long a probe reuses AWS data while the cluster's health is not steady.
+// awsFactsMaxAge is how long a probe reuses AWS data while the cluster is unhealthy, or nodes are starting or being replaced.
 const awsFactsMaxAge = 2 * time.Minute
 
-// Probe checks the health of a cluster. It needs no Git, kops or lease, and uses only the cluster's name, region and configBase.
-// While the cluster is steady, it queries only etcd and Kubernetes.
+// Probe checks the health of a cluster. It needs no Git, kops or lock on the cluster, and uses only the cluster's name, region
+// and configBase. While the cluster is healthy and its nodes do not change, it queries only etcd and Kubernetes.
 func (r *Reconciler) Probe(ctx context.Context, c desired.Cluster) health.Report {
 	last := r.health.get(c)
 	facts, err := r.probeHealth(ctx, c, last)
@@ -241,7 +241,8 @@ func (r *Reconciler) Probe(ctx context.Context, c desired.Cluster) health.Report
 	return r.health.putProbed(c, last, facts)
 }
 
-// probeHealth refreshes the last facts from etcd and Kubernetes. It reads AWS again only if a finding may be due to stale data.
+// probeHealth refreshes the last facts from etcd and Kubernetes. It reads AWS again only if a health problem may be due to stale
+// data.
 func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last healthFacts) (facts healthFacts, err error) {
 	defer condition.Recover(&err)
 	if last.awsReadAt.IsZero() {
@@ -271,7 +272,8 @@ func (r *Reconciler) probeHealth(ctx context.Context, c desired.Cluster, last he
 	return planner.assessHealth(ctx, last.withAWS(last.cluster, observed.State, fresh, observed.At), fresh, nil), nil
 }
 
-// needsAWS reports whether a finding may be due to stale AWS data, such as an instance that an autoscaler has since terminated.
+// needsAWS reports whether a health problem may be due to stale AWS data, such as an instance that an autoscaler has since
+// terminated.
 func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 	switch {
 	case report.IsSteady() && !report.HasNewNodes:
@@ -282,7 +284,8 @@ func needsAWS(last healthFacts, report health.Report, now time.Time) bool {
 	return now.Sub(last.awsReadAt) > awsFactsMaxAge
 }
 
-// probeFirstTime observes a cluster that this process has not reconciled yet, using its last accepted settings.
+// probeFirstTime observes a cluster that this process has not reconciled yet, using the stored settings of the last manifests
+// that were allowed to proceed.
 func (r *Reconciler) probeFirstTime(ctx context.Context, c desired.Cluster) (healthFacts, error) {
 	result := Result{Mode: PlanOnly}
 	planner, err := r.runWithoutPlan(ctx, Request{Cluster: c}, &result)

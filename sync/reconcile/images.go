@@ -17,9 +17,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// pinImages decides the AMI of each group, and returns the cluster with those AMIs. If a recorded pin is in no launch template,
-// it observes AWS again and replaces *state. That happens if a user changed the template, or if the service stopped before it
-// could update the template.
+// pinImages decides the AMI of each group, and returns the cluster with those AMIs. Each group is pinned to one AMI, so that it
+// does not roll whenever its image name resolves to a newer one. If a recorded pin is in no launch template, pinImages observes
+// AWS again and replaces *state. That happens if a user changed the template, or if the service stopped before it could update
+// the template.
 func (p Planner) pinImages(ctx context.Context, c desired.Cluster, state *actual.State, accepted desired.Settings) (_ desired.Cluster, _ []GroupImage, err error) {
 	if c.Policy.Deletion {
 		return c, nil, nil
@@ -99,7 +100,8 @@ func (p Planned) imagePins() map[topology.Ref]desired.ImagePin {
 	return pins
 }
 
-// imageName returns the name under which a launch template refers to an AMI. It implements [drift.Input.ImageName].
+// imageName returns the name under which a launch template refers to an AMI. Drift detection uses it to compare images under the
+// same name.
 func (p Planned) imageName(template topology.Ref, ami string) string {
 	for _, g := range p.Images {
 		if g.Template == template {
@@ -109,7 +111,8 @@ func (p Planned) imageName(template topology.Ref, ami string) string {
 	return ami
 }
 
-// blockedGroups returns a condition for each group whose AMI is deregistered, for [diff.Policy.Blocked].
+// blockedGroups returns a condition for each group whose AMI is deregistered. The plan replaces no instance of such a group,
+// because no new one could launch.
 func blockedGroups(images []GroupImage) map[topology.Ref]condition.Condition {
 	blocked := map[topology.Ref]condition.Condition{}
 	for _, g := range images {
@@ -168,8 +171,8 @@ func onlyIf(include bool, text string) string {
 	return ""
 }
 
-// Notices returns informational conditions that block nothing: unmanaged resources, a stopped cluster, unused confirmations and
-// newer images.
+// Notices returns informational conditions that block nothing: resources added outside Quorate, a stopped cluster, unused IDs in
+// quorate.dev/confirm and newer images.
 func (p Planned) Notices() (notices []condition.Condition) {
 	if report := drift.ReportUnmanaged(p.Plan, p.At); len(report.Findings) > 0 && !p.restore.isActive() {
 		notices = append(notices, report.Condition(p.Cluster.Name))

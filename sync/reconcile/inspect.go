@@ -13,17 +13,18 @@ import (
 
 // An Inspection is what a read-only command has observed of a cluster.
 type Inspection struct {
-	// Planned is from [Planner.Inspect].
+	// Planned has the observed state, and the plan if planning succeeded.
 	Planned Planned
 	// Report has what a reconcile would find before its first step.
 	Report apply.Report
 	// Unattended is set if the cluster is out of sync and no process is reconciling it.
 	Unattended condition.Condition
-	// LastHealth is the running service's last health report, or zero. It provides the start time of each finding.
+	// LastHealth is the running service's last health report, or zero. It provides the start time of each health problem.
 	LastHealth health.Report
 }
 
-// InspectStatus builds the status of an inspection in the same way as that of a reconcile.
+// InspectStatus returns the cluster's health and whether it matches its manifests, as a reconcile would report them before
+// changing anything.
 func (p Planner) InspectStatus(ctx context.Context, in Inspection) status.Status {
 	r := Result{Planned: in.Planned, Report: in.Report, Mode: Apply}
 	if failure := in.Planned.PlanFailure; failure.Code != "" {

@@ -30,13 +30,15 @@ func (p Planner) renderSketch(ctx context.Context, c desired.Cluster) (desired.C
 	return sketched, explainKopsError(err)
 }
 
-// A planTarget is the fully rendered state that a plan aims for: that of the manifests, or an intermediate upgrade step.
+// A planTarget is the fully rendered state that a plan aims for: that of the manifests, or an intermediate upgrade step, which is
+// one Kubernetes minor version on the way to theirs.
 type planTarget struct {
 	cluster     desired.Cluster
 	state       actual.State
 	upgradeStep *diff.UpgradeStep
 	deferred    map[topology.Ref]string
-	// steps and minorUpgrade become the fields UpgradeSteps and minorUpgrade of [Planned].
+	// steps has the full version of each intermediate minor version. minorUpgrade is set if an API server runs an older minor
+	// version than the manifests ask for.
 	steps        map[int]string
 	minorUpgrade bool
 }

@@ -45,8 +45,8 @@ func (p Planned) kopsDrift(needed string) (why condition.Condition, isNewer bool
 	return condition.Of(condition.KopsVersionDiffers, "version", needed, "why", reason, "action", "write", "build", needed).Prefix("drift: "), true
 }
 
-// refuseMissingKops converts a rendering error into a refused plan if the state store needs an unavailable kops version and a
-// commit could fix that. It returns any other error.
+// refuseMissingKops converts a rendering error into a plan that is refused, and so never applied, if the state store needs an
+// unavailable kops version and a commit could fix that. It returns any other error.
 func (p Planned) refuseMissingKops(err error) (Planned, error) {
 	var why condition.Condition
 	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok && missing.Version != p.Cluster.Policy.KopsVersion {
@@ -71,8 +71,8 @@ func (p Planned) refuseMissingKops(err error) (Planned, error) {
 	return p, nil
 }
 
-// explainKopsError wraps an error about a missing or unsupported kops in a condition. It remains an error, so the reconcile is
-// retried. Other errors are returned unchanged.
+// explainKopsError adds a code and a remedy for the user to an error about a missing or unsupported kops. It remains an error, so
+// the reconcile is retried. Other errors are returned unchanged.
 func explainKopsError(err error) error {
 	if missing, ok := errors.AsType[*kopsbin.NotFoundError](err); ok {
 		why := condition.Long{Short: "kops " + missing.Version + " is not installed", Whole: missing.Cause() + ": " + missing.Remedy}

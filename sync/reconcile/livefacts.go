@@ -13,7 +13,7 @@ import (
 // LiveFacts give the plan of a pull request access to the running cluster. They must come from the merged manifests of that
 // cluster, so that a pull request cannot choose an address or a credential.
 type LiveFacts struct {
-	// OpenAPI is like [Planner.OpenUpgradeAPI].
+	// OpenAPI connects to the cluster's Kubernetes API. Without credentials, it returns [ErrNoKubernetes].
 	OpenAPI func(context.Context) (UpgradeAPI, error)
 	// ControlPlane is the status that the last reconcile observed, or nil.
 	ControlPlane *controlplane.Status

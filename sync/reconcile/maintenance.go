@@ -7,8 +7,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// maintenancePolicy decides which routine etcd maintenance may run. Only a service does maintenance, not quorate apply. While
-// manifests wait for an approval or a window, maintenance continues with the last accepted settings.
+// maintenancePolicy decides which routine etcd maintenance, such as defragmentation, may run. Only a service does maintenance,
+// not quorate apply. While manifests wait for an approval or a maintenance window, maintenance continues with the settings of the
+// last manifests that were allowed to proceed.
 func (w reconcileRun) maintenancePolicy(r Result) controlplane.MaintenancePolicy {
 	settings := w.Cluster.Policy.Etcd
 	policy := controlplane.MaintenancePolicy{Quotas: w.Cluster.Policy.Etcd.Quotas, Compacted: w.EtcdCompacted}

@@ -23,8 +23,8 @@ func volumesToReplace(c desired.Cluster, state actual.State) map[topology.Ref]st
 	return ids
 }
 
-// unknownVolumes returns a warning for each ID in quorate.dev/replace-volume that is neither a current nor a retired etcd volume.
-// Either the ID is mistyped, or the retired volume has been deleted.
+// unknownVolumes returns a warning for each ID in quorate.dev/replace-volume that is neither a current etcd volume nor a retired
+// one, which Quorate has replaced and kept. Either the ID is mistyped, or the retired volume has been deleted.
 func unknownVolumes(c desired.Cluster, state actual.State) (warnings []string) {
 	known := slices.Collect(maps.Values(volumesToReplace(c, state)))
 	for _, v := range state.Facts.RetiredVolumes {
@@ -49,7 +49,8 @@ func findEnlarged(state actual.State, accepted desired.Settings) map[topology.Re
 	return enlarged
 }
 
-// nextVolumeSizes returns the [desired.Settings.VolumeSizes] to record when the plan is accepted: GiB by volume ID.
+// nextVolumeSizes returns the size of each etcd volume, in GiB by volume ID, to store before the plan is applied. findEnlarged
+// later compares AWS with these sizes.
 func (p Planned) nextVolumeSizes() map[string]int {
 	sizes := map[string]int{}
 	for _, v := range topology.EtcdVolumes(p.State.Topology) {
@@ -60,8 +61,8 @@ func (p Planned) nextVolumeSizes() map[string]int {
 	return sizes
 }
 
-// resolveKeyAliases resolves the KMS key aliases of the existing etcd volumes, for [diff.Policy.KeyARNs]. A failed lookup becomes
-// a warning.
+// resolveKeyAliases resolves the KMS key aliases of the existing etcd volumes to ARNs, so that the plan can compare them with the
+// keys that AWS reports. A failed lookup becomes a warning.
 func (p Planner) resolveKeyAliases(ctx context.Context, want, have topology.Topology) (arns map[string]string, warnings []string) {
 	arns = map[string]string{}
 	for _, v := range topology.EtcdVolumes(want) {

@@ -12,9 +12,10 @@ type Mode string
 
 // The modes.
 const (
-	// Apply applies the plan and runs repairs.
+	// Apply applies the plan, and repairs unhealthy nodes.
 	Apply Mode = "Apply"
-	// FinishInFlight starts no new step. It brings steps that are in progress to a safe point, and runs repairs.
+	// FinishInFlight starts no new step of the plan. It only finishes work that must not be left half done, such as replacing a
+	// node that is already out of service, and repairs unhealthy nodes.
 	FinishInFlight Mode = "FinishInFlight"
 	// PlanOnly observes, and changes nothing.
 	PlanOnly Mode = "PlanOnly"
@@ -26,7 +27,7 @@ const (
 func (m Mode) AppliesPlan() bool { return m == Apply || m == Teardown }
 
 // decideMode returns the mode of a reconcile, and the reason why its plan is not applied. The reason is zero for Apply and
-// Teardown. writable means that this process holds the cluster's lease.
+// Teardown. writable means that this process holds the cluster's lease, the lock that allows it to make changes.
 func decideMode(r Result, writable bool) (Mode, condition.Condition) {
 	p := r.Planned
 	reason := holdReason(r)

@@ -28,7 +28,7 @@ func (p Planner) ObserveHealth(ctx context.Context, c desired.Cluster) (Planned,
 }
 
 // Inspect is [Planner.Plan] for commands that report health. If planning fails, it still observes the cluster, and puts the
-// reason in [Planned.PlanFailure]. A cluster from [desired.Settings.Cluster] has no manifests, and is only observed.
+// reason in [Planned.PlanFailure]. A cluster that was built from stored settings has no manifests, and is only observed.
 func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error) {
 	planned := Planned{}
 	planErr := errors.New("no valid manifests were given")
@@ -40,7 +40,8 @@ func (p Planner) Inspect(ctx context.Context, c desired.Cluster) (Planned, error
 		if err != nil {
 			return Planned{}, err
 		}
-		// The error is ignored here: the lease check reports an unreadable state store.
+		// The error is ignored here: the command also reads the cluster's lock from the state store, and reports the failure
+		// then.
 		s, _ := p.loadStored(ctx, c)
 		observed.Plan = planned.Plan
 		observed.accepted = s.accepted
@@ -77,9 +78,9 @@ func (p Planner) observeControlPlane(ctx context.Context, planned Planned) apply
 	return apply.Report{Status: &seen, Etcd: seen.Quorum()}
 }
 
-// runWithoutPlan observes the cluster, repairs it and finishes in-flight work when there is no plan. It uses only AWS, the
-// cluster and the last accepted settings, and adds its findings to result. It changes nothing in PlanOnly mode, or if the
-// cluster's identity cannot be verified.
+// runWithoutPlan observes the cluster, repairs it and finishes node replacements that have started, when there is no plan. It
+// uses only AWS, the cluster and the settings of the last manifests that were allowed to proceed, and adds its findings to
+// result. It changes nothing in PlanOnly mode, or if the cluster's account, region and etcd volumes do not match those on record.
 func (r *Reconciler) runWithoutPlan(ctx context.Context, req Request, result *Result) (planner Planner, err error) {
 	defer condition.Recover(&err)
 	c, s, storeErr := r.acceptedCluster(ctx, req.Cluster)
@@ -130,7 +131,8 @@ func (p *Planned) addObservation(observed Planned) {
 	}
 }
 
-// acceptedCluster returns the cluster as its last accepted settings describe it, or the given cluster if there are none.
+// acceptedCluster returns the cluster as the settings of the last manifests that were allowed to proceed describe it, or the
+// given cluster if none are stored.
 func (r *Reconciler) acceptedCluster(ctx context.Context, given desired.Cluster) (desired.Cluster, storedState, error) {
 	s, err := Planner{Store: r.cfg.Backend.ClusterStore}.loadStored(ctx, given)
 	c := given

@@ -49,8 +49,8 @@ func (p Planner) orderSteps(ctx context.Context, planned *Planned, nodeInfo node
 	planned.orderedBy = statuses
 }
 
-// withAddonRolls adds the rollouts that the plan's addon updates will cause. The result is for display only, and is never
-// applied.
+// withAddonRolls adds the rollouts that will follow when the plan's updated addons mark nodes for replacement. The result is for
+// display only, and is never applied.
 func (p Planned) withAddonRolls() Planned {
 	if !p.Plan.HasAddonRolls() {
 		return p

@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// loadInventory returns the list of resources that the cluster owns. A cluster that Quorate has not applied yet has no recorded
-// inventory. It then owns what the manifests in its state store describe, because kops was last run with those.
+// loadInventory returns the cluster's inventory: the list of resources that it owns, and that Quorate may therefore delete. A
+// cluster that Quorate has not applied yet has no recorded inventory. It then owns what the manifests in its state store
+// describe, because kops was last run with those.
 func (p Planner) loadInventory(ctx context.Context, c desired.Cluster, have topology.Topology, recorded diff.Inventory) (diff.Inventory, error) {
 	stored := manifestFiles(have)
 	if len(recorded) > 0 || len(stored) == 0 || slices.Equal(stored, manifestFiles(c.Topology)) {

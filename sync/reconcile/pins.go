@@ -14,7 +14,8 @@ import (
 // A GroupImage is the image of one instance group.
 type GroupImage struct {
 	desired.ImageRequest
-	// Pin has no AMI if a commit asks for an image name that resolves to nothing. Such a plan is refused.
+	// Pin records the AMI that the group keeps using, even when its image name later resolves to a newer one. It has no AMI if a
+	// commit asks for an image name that resolves to nothing. Such a plan is refused.
 	Pin desired.ImagePin
 	// Latest is the AMI that the name currently resolves to, or "".
 	Latest string
@@ -30,9 +31,10 @@ func (g GroupImage) Outdated() bool { return g.Latest != "" && g.Latest != g.Pin
 // imagePinner decides which AMI each group gets. It does no I/O. See docs/adr/0032-images-are-pinned.md.
 type imagePinner struct {
 	state actual.State
-	// oldPins are the recorded and the adopted pins, by Auto Scaling group.
+	// oldPins are the pins from before this plan, by Auto Scaling group. For a group without a stored pin, it is derived from the
+	// launch template.
 	oldPins map[topology.Ref]desired.ImagePin
-	// mayFollow is false while quorate.dev/follow-image has to wait.
+	// mayFollow is false while automatic image updates (quorate.dev/follow-image) have to wait, such as during a rollout.
 	mayFollow bool
 }
 
@@ -160,8 +162,8 @@ func (p imagePinner) mayHaveResolvedTo(name, ami string) bool {
 	return desired.IsFloatingImage(name) || !image.Exists || strings.HasSuffix(name, image.Name)
 }
 
-// pinnedImages returns each group's AMI with the name to put in its launch template. That name must match the one that
-// [actual.Observe] reports, or the plan would show a difference.
+// pinnedImages returns each group's AMI with the name to put in its launch template. That name must match the one that the
+// observation of AWS reports for the template, or the plan would show a difference.
 func (p imagePinner) pinnedImages(images []GroupImage) (pinned []desired.PinnedImage) {
 	for _, g := range images {
 		pinned = append(pinned, desired.PinnedImage{ImageRequest: g.ImageRequest, AMI: g.Pin.AMI, Image: g.nameOf(g.Pin.AMI, p.state)})

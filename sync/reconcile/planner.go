@@ -43,25 +43,27 @@ type Planner struct {
 	Observe Observe
 	// Kops renders the manifests into the desired topology.
 	Kops Kops
-	// Prefetch is [bootfiles.TopologyBuilder.Prefetch]. It is nil if Kops has another implementation.
+	// Prefetch reads the state store objects that Kops will need, while AWS is still being observed. It may be nil.
 	Prefetch func(context.Context, desired.Cluster)
 	// Cache holds the objects of state stores by ETag. It may be zero.
 	Cache durable.EncryptedCache
-	// RenderCache is nil if the implementation of Kops has no cache.
+	// RenderCache is the local cache of kops's output. It is nil if the implementation of Kops has no cache.
 	RenderCache RenderCache
-	// StoredImage is [bootfiles.StoredImage] for the cluster's state store.
+	// StoredImage reads an instance group's spec.image from the state store. found is false if the store has no such group.
 	StoredImage func(ctx context.Context, c desired.Cluster, instanceGroup string) (image string, found bool, err error)
 	// Prices are used to estimate the cost of a plan. If the table is empty, there is no estimate.
 	Prices prices.Table
-	// Preflight checks a plan with changes against AWS before the plan can be applied.
+	// Preflight checks whether AWS would accept a plan's changes, before any of them is made.
 	Preflight Preflight
-	// Backups is [backups.Client.Load]. It is nil for a planner that only reports health.
+	// Backups lists the backups of each etcd cluster, with the results of verifying them. It is nil for a planner that only
+	// reports health.
 	Backups func(context.Context, desired.Settings) ([]backups.Status, error)
 	// Kubernetes is nil if there is no access to the cluster's API.
 	Kubernetes Kubernetes
-	// OpenUpgradeAPI is called only before a minor upgrade. Without access to Kubernetes it returns [ErrNoKubernetes].
+	// OpenUpgradeAPI connects to Kubernetes to find what a minor version upgrade would break. Without access to Kubernetes it
+	// returns [ErrNoKubernetes].
 	OpenUpgradeAPI func(context.Context) (UpgradeAPI, error)
-	// Channel is fetched only for an upgrade over several minor versions.
+	// Channel fetches the kops channel, which recommends the patch versions for an upgrade over several minor versions.
 	Channel channel.Fetch
 	// Identity prevents a cluster from being mistaken for another one, or from being created twice.
 	Identity *identity.Checker
@@ -73,21 +75,23 @@ type Planner struct {
 	// for etcd.
 	Status       Status
 	CanProbeEtcd bool
-	// KeyARN resolves a KMS key alias; see [actual.ResolveKeyAlias].
+	// KeyARN returns the ARN of the KMS key that an alias refers to.
 	KeyARN func(ctx context.Context, alias string) (string, error)
-	// Watcher compares a cluster's health with a [Baseline].
+	// Watcher reads the state of the cluster's nodes, pods and etcd members. It changes nothing.
 	Watcher apply.Watcher
-	// Now returns the current time, by the same clock that the applier uses.
+	// Now returns the current time, by the same clock that is used to apply the plan.
 	Now func() time.Time
 
-	// drift is set by the reconciler. Without it the drift history is only read.
+	// drift finds and records the changes to AWS that no commit asked for. It is nil outside a reconcile, and the stored drift
+	// history is then only read.
 	drift *drift.Tracker
-	// planOnly is [Config.PlanOnly]. quorumSeen is when the reconciler last saw etcd with quorum.
+	// planOnly is set for a service that never changes anything. quorumSeen is when the reconciler last saw etcd with quorum.
 	planOnly   bool
 	quorumSeen time.Time
-	// checked caches check results between reconciles. If it is nil, every plan gets a preflight and a drain rehearsal.
+	// checked caches check results between reconciles. If it is nil, every plan gets a preflight and a dry-run eviction of the
+	// pods on the nodes that it replaces.
 	checked *planChecks
-	// imageWait, if set, is why updates under quorate.dev/follow-image must wait.
+	// imageWait, if set, is why automatic image updates under quorate.dev/follow-image must wait.
 	imageWait condition.Condition
 	// findBalancers, if set, returns the ARNs of the cluster's load balancers. That saves listing those of the whole account.
 	findBalancers func(context.Context) ([]string, error)
@@ -95,7 +99,8 @@ type Planner struct {
 
 // Planned is a plan, with the desired and the observed state that it was computed from.
 type Planned struct {
-	// Cluster is the plan's target: what the manifests describe, or an intermediate upgrade step.
+	// Cluster is the plan's target: what the manifests describe, or an intermediate upgrade step, which is one Kubernetes minor
+	// version on the way to theirs.
 	Cluster desired.Cluster
 	State   actual.State
 	Plan    diff.Plan
@@ -110,9 +115,10 @@ type Planned struct {
 	Images []GroupImage
 	// Identity is the result of checking the cluster's account, region, VPC and etcd volumes.
 	Identity identity.Result
-	// FirstPlan is nil unless the cluster exists in AWS, and Quorate has never applied it.
+	// FirstPlan explains the likely cause of each change. It is nil unless the cluster exists in AWS, and Quorate has never
+	// applied it.
 	FirstPlan *render.FirstPlan
-	// PlanFailure is set by [Planner.Inspect] if the cluster was observed, but not compared with its manifests.
+	// PlanFailure is why [Planner.Inspect] could only observe the cluster, and not compare it with its manifests.
 	PlanFailure condition.Condition
 	// Rollout describes how the plan replaces instances.
 	Rollout render.Rollout
@@ -120,27 +126,27 @@ type Planned struct {
 	Cost prices.Comparison
 	// At is when the observation of AWS started.
 	At time.Time
-	// Warnings do not block the plan. They come from sources such as the preflight and the drain rehearsal.
+	// Warnings do not block the plan. They come from checks such as the preflight and the dry-run eviction of pods.
 	Warnings []string
 	// Blockers are the Warnings that a rollout would wait for.
 	Blockers []string
-	// Overridden are the preflight failures that a confirmation overrides.
+	// Overridden are the preflight failures that a user has chosen to ignore, with quorate.dev/confirm.
 	Overridden []string
 	// UpgradeSteps are the Kubernetes versions between the running one and the desired one, by minor version.
 	UpgradeSteps map[int]string
 
 	minorUpgrade  bool                // an API server runs an older minor version than the desired one
-	accepted      desired.Settings    // the last accepted settings, or zero
+	accepted      desired.Settings    // the settings of the last manifests that could proceed, or zero
 	inventory     diff.Inventory      // the resources that the cluster is proven to own
 	orderedBy     order.Status        // the group statuses that Steps is sorted by
 	compared      bool                // kops accepted the manifests, so State also has the state store's files
 	incomplete    bool                // AWS omitted something or Kubernetes did not respond, so responses are not cached
-	imageWait     condition.Condition // see [Planner]
+	imageWait     condition.Condition // why automatic image updates must wait, or zero
 	nodesUnknown  bool                // Kubernetes did not respond
 	restore       restoreState
 	confirmations *confirm.Ledger
-	endedHalts    map[topology.Ref]repair.Mark                      // see [apply.Input]
-	replan        func(asFound map[topology.Ref][]string) diff.Plan // see [drift.Input]
+	endedHalts    map[topology.Ref]repair.Mark                      // the halted rollouts that may resume, by group
+	replan        func(asFound map[topology.Ref][]string) diff.Plan // plans again, leaving the given fields as in AWS
 }
 
 // Plan observes AWS and computes a plan. It makes only read calls and dry runs. If kops rejects the manifests, it returns a plan
@@ -153,7 +159,8 @@ func (p Planner) Plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	return planned, nil
 }
 
-// plan implements Plan. On an error, it still returns the observed state if the cluster's identity was verified.
+// plan implements Plan. On an error, it still returns the observed state if the cluster's account, region, VPC and etcd volumes
+// could be checked against those on record.
 func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	at := p.Now()
 	manifests := c
@@ -206,8 +213,9 @@ func (p Planner) plan(ctx context.Context, c desired.Cluster) (Planned, error) {
 	return planned, err
 }
 
-// checkRestoreAndIdentity sets the plan's restore state and identity. An identity error takes precedence over an error from reading
-// the stored state.
+// checkRestoreAndIdentity finds out whether an etcd restore is requested or running, and checks the cluster's identity: its
+// account, region, VPC and etcd volumes. It stores both results in planned. An identity error takes precedence over an error from
+// reading the stored state.
 func (p Planner) checkRestoreAndIdentity(ctx context.Context, c desired.Cluster, planned *Planned, read prefetched) (err error) {
 	if read.err == nil {
 		planned.restore, read.err = p.reviewRestore(ctx, c, planned.State, read.stored.restores, planned.confirmations)
@@ -259,8 +267,8 @@ func (p Planner) finishPlan(ctx context.Context, c desired.Cluster, planned *Pla
 	return nil
 }
 
-// runChecks runs the preflight and the drain rehearsal. It reuses the results of an earlier reconcile that covered the same
-// changes.
+// runChecks checks whether AWS would accept the plan's changes, and whether the pods on the nodes to be replaced could be
+// evicted. It reuses the results of an earlier reconcile that covered the same changes.
 func (p Planner) runChecks(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) error {
 	changes := changesOf(*planned)
 	if p.checked != nil && p.checked.changes.containsAll(changes) {
@@ -341,7 +349,7 @@ func countMissing(c desired.Cluster, state actual.State) (n int) {
 }
 
 // computeDiff plans the cluster's deletion, its next upgrade step, or all changes that the manifests ask for. marked has the
-// instances whose nodes request replacement, and recorded is the stored inventory.
+// instances whose nodes request replacement, and recorded is the stored list of resources that the cluster owns.
 func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[string]bool, recorded diff.Inventory) (Planned, error) {
 	c := planned.Cluster
 	state := planned.State
@@ -397,7 +405,8 @@ func (p Planner) computeDiff(ctx context.Context, planned Planned, marked map[st
 	return planned, nil
 }
 
-// diffPolicy returns the parts of the diff policy that need no I/O. p must still have the cluster of the manifests.
+// diffPolicy returns the options for comparing the desired with the observed topology, except for those that need I/O. p.Cluster
+// must still be the cluster of the manifests, not an intermediate upgrade step.
 func (p Planned) diffPolicy(target planTarget, marked map[string]bool) diff.Policy {
 	c := p.Cluster
 	return diff.Policy{

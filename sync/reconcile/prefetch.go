@@ -13,7 +13,7 @@ import (
 type prefetched struct {
 	identity *identity.Checker
 	stored   storedState
-	// err is the error from [Planner.loadStored].
+	// err is the error from reading stored: the cluster's settings, etcd restores and pause.
 	err error
 }
 

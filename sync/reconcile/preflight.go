@@ -16,7 +16,7 @@ import (
 type Preflight func(ctx context.Context, in preflight.Input) (preflight.Findings, error)
 
 // runPreflight finds changes that AWS is certain to reject, irreversible changes without a good backup, and problems that would
-// keep a restore from finishing. It skips an empty plan, and resources that Quorate has already created.
+// keep an etcd restore from finishing. It skips an empty plan, and resources that Quorate has already created.
 func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Planned) (preflight.Findings, error) {
 	found, err := p.preflightRestore(ctx, planned)
 	changes := slices.DeleteFunc(toPreflightChanges(planned.Plan), func(change preflight.Change) bool {
@@ -34,9 +34,9 @@ func (p Planner) runPreflight(ctx context.Context, c desired.Cluster, planned Pl
 	return found, nil
 }
 
-// enforcePreflight refuses the changes that have a problem, which blocks the whole plan, unless a confirmation overrides that. An
-// override covers these manifests and these condition codes. It does not name resources, because the resource that a problem is
-// reported for changes during a rollout.
+// enforcePreflight refuses the changes that have a problem, which blocks the whole plan, unless a user overrides that with
+// quorate.dev/confirm. An override covers these manifests and these kinds of problems. It does not name resources, because the
+// resource that a problem is reported for changes during a rollout.
 func (p *Planned) enforcePreflight(c desired.Cluster, problems []preflight.Finding) {
 	if len(problems) == 0 {
 		return

@@ -26,7 +26,8 @@ import (
 
 // A Backend connects to clusters. access.Provider implements it.
 type Backend interface {
-	// Planner returns a planner for the cluster. Applier returns an applier that works for as long as the lease is held.
+	// Planner returns a planner for the cluster. Applier returns an applier that works for as long as this process has l, the
+	// lock on the cluster.
 	Planner(ctx context.Context, c desired.Cluster) (Planner, error)
 	Applier(ctx context.Context, c desired.Cluster, commit string, l *lease.Lease) (Applier, error)
 	// ClusterStore opens the cluster's folder of Quorate's state.
@@ -61,7 +62,7 @@ type Config struct {
 // A Reconciler moves clusters toward their manifests. It holds only caches, and is safe for concurrent use.
 type Reconciler struct {
 	cfg Config
-	// exported has the revision of kops's output that was last saved, by configBase.
+	// exported has the revision of kops's cached output that was last copied to the state store, by configBase.
 	exported *sync.Map
 	// quorumSeen has the time at which etcd was last seen with quorum, by configBase.
 	quorumSeen *sync.Map
@@ -82,18 +83,21 @@ type Request struct {
 	Cluster desired.Cluster
 	Commit  string
 	Source  Source
-	// Lease is the cluster's lease. If it is nil, nothing is changed.
+	// Lease is the lock that lets only one process change the cluster. If it is nil, nothing is changed.
 	Lease *lease.Lease
 	// Skip, if set, is the reason why the cluster cannot be planned, and becomes [Result.Err]. Cluster then needs only a name, a
-	// region and a configBase, and its last accepted settings are used.
+	// region and a configBase, and the settings of the last manifests that were allowed to proceed are used.
 	Skip error
-	// Memo comes from the cluster's last result, or is nil. With a Memo, the preflight and the drain rehearsal run once per plan.
+	// Memo is the cache from the cluster's last result, or nil. With it, the checks of whether AWS would accept the plan and
+	// whether pods could be evicted run once per plan, not in every reconcile.
 	Memo *Memo
-	// IsFollowUp is set if the reconcile only follows up on a wait. It may then use the Memo's cached responses.
+	// IsFollowUp is set if the reconcile only checks again on something that the last one waited for. It may then use the Memo's
+	// cached responses.
 	IsFollowUp bool
-	// EtcdCompacted is [controlplane.MaintenancePolicy.Compacted]. It is only a cache, and may be nil.
+	// EtcdCompacted is how many bytes each etcd cluster used after its last compaction. It is only a cache, and may be nil.
 	EtcdCompacted map[string]int64
-	// Inventory is the inventory of the cluster's AWS account. If it is set, a reconcile with nothing to do returns a [Baseline].
+	// Inventory lists the resources of all clusters in the AWS account and region. If it is set, a reconcile with nothing to do
+	// returns a [Baseline], a snapshot that later checks compare with AWS instead of planning again.
 	Inventory *inventory.Account
 
 	findBalancers func(context.Context) ([]string, error)
@@ -101,8 +105,9 @@ type Request struct {
 	cached *cachedAttempt
 }
 
-// reconcile plans, decides the mode, runs what the mode allows, and builds the status. Every reconcile goes through it. If there
-// is no plan, it still observes and repairs the cluster. The caller caches the returned health facts.
+// reconcile plans, decides the mode (apply the plan, only finish started work, only observe, or delete the cluster), runs what
+// the mode allows, and builds the status. Every reconcile goes through it. If there is no plan, it still observes and repairs the
+// cluster. The caller caches the returned health facts.
 func (r *Reconciler) reconcile(ctx context.Context, req Request) (Result, healthFacts) {
 	w, result := r.plan(ctx, req)
 	w.authorize(ctx, &result)
@@ -164,7 +169,8 @@ type reconcileRun struct {
 	tracker *drift.Tracker
 }
 
-// plan compares the manifests with AWS, and evaluates confirmations and approval rules. A panic becomes the result's error.
+// plan compares the manifests with AWS, and checks whether the plan has the user confirmations and approvals that it needs. A
+// panic becomes the result's error.
 func (r *Reconciler) plan(ctx context.Context, req Request) (w reconcileRun, result Result) {
 	defer condition.Recover(&result.Err)
 	w = reconcileRun{Request: req, cfg: r.cfg}
@@ -216,7 +222,8 @@ func (r *Reconciler) connect(ctx context.Context, req Request) (w reconcileRun, 
 	return w, err
 }
 
-// saveRecords writes the drift history, the identity, the settings and the audit record before anything is changed.
+// saveRecords stores what later reconciles rely on, before anything is changed: which manifests are being applied, the cluster's
+// identity (account, region, VPC and etcd volumes), its settings, and the audit record.
 func (w reconcileRun) saveRecords(ctx context.Context, r Result) error {
 	if !r.Planned.compared && !r.Planned.Plan.IsTeardown() {
 		return nil // kops refused the manifests
@@ -265,8 +272,9 @@ func (w reconcileRun) applyPlan(ctx context.Context, r *Result) {
 	w.recordDriftEnd(ctx, r)
 }
 
-// healthChecks returns the health checks of the cluster's environment. While quorate.yaml is invalid, they evaluate to a single
-// unknown result, so that a typo cannot end a bake period early.
+// healthChecks returns the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. While quorate.yaml is
+// invalid, they evaluate to a single unknown result, so that a typo cannot cut short the time for which a rollout watches its
+// first new node.
 func (w reconcileRun) healthChecks() validation.Checks {
 	h, err := w.Source.HealthChecks(w.Cluster)
 	return validation.Checks{Bake: h.Bake, Evaluate: func(ctx context.Context) []validation.CheckResult {
@@ -303,8 +311,8 @@ func planOnlyDecision(p Planned) *promotion.Decision {
 	return &promotion.Decision{Verdict: rules.Verdict{Answer: rules.Wait, Reason: condition.Of(condition.OnlyPlanned, "plan", p.upgradeStepText()+p.Render().Summary())}}
 }
 
-// Input converts the plan into the input of an applier or a watcher. c is the cluster of the manifests. It differs from p.Cluster
-// during an intermediate upgrade step.
+// Input converts the plan into the input for applying it, or for observing the cluster's health. c is the cluster of the
+// manifests. It differs from p.Cluster while an upgrade goes through an intermediate Kubernetes version.
 func (p Planned) Input(c desired.Cluster) apply.Input {
 	return apply.Input{
 		Observed: apply.Observed{
@@ -321,6 +329,6 @@ func (p Planned) Input(c desired.Cluster) apply.Input {
 	}
 }
 
-// StaleRead returns a condition if the observation lacks a resource that Quorate has just created, and otherwise zero. See
-// [apply.Input.StaleRead].
+// StaleRead returns a condition if the observation lacks a resource that Quorate has just created, and otherwise zero. AWS reads
+// lag behind writes, so the plan may then be out of date.
 func (p Planned) StaleRead() condition.Condition { return p.Input(p.Cluster).StaleRead() }

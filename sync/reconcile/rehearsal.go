@@ -60,8 +60,8 @@ func (n nodeList) fillVersions(instances []topology.Instance) []topology.Instanc
 	return instances
 }
 
-// rehearseDrains warns about the pods that could not be evicted from the instances that the plan replaces. Without access to
-// Kubernetes, it warns about that instead. It never fails the plan.
+// rehearseDrains does a dry run of draining the instances that the plan replaces, and warns about the pods that could not be
+// evicted. Without access to Kubernetes, it warns about that instead. It never fails the plan.
 func (p Planner) rehearseDrains(ctx context.Context, planned *Planned, n nodeList) {
 	var undrained, names []string
 	var groups []kube.NodeGroup

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/sync/state"
 )
 
-// A RenderCache is the local cache of kops's output; see [rendering.Renderer.Export]. The leader copies a cluster's part of it to the
-// state store, so that a standby or a restarted pod does not render every cluster again.
+// A RenderCache is the local cache of kops's output. The active replica of the service copies a cluster's part of it to the state
+// store, so that a standby or a restarted pod does not render every cluster again.
 type RenderCache interface {
 	IsCached(configBase string, manifests []string) bool
 	Revision(configBase string, manifests []string) string

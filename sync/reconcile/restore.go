@@ -23,10 +23,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// restoreDocument is the cluster's [restore.Log], in its folder of Quorate's state.
+// restoreDocument is the name of the restore log, the record of the cluster's etcd restores, in its folder of Quorate's state.
 const restoreDocument = "restore.json"
 
-// restoreState is what a plan knows about restores.
+// restoreState is what the planner has found out about requested, running and past restores of etcd from a backup.
 type restoreState struct {
 	// loaded is set if log was read.
 	loaded bool
@@ -34,8 +34,8 @@ type restoreState struct {
 	// requested is set if the manifests ask for a restore that has not started. main is the backup chosen for etcd main.
 	requested bool
 	main      restore.Backup
-	// confirmation is the ID that confirms the request. If there is none, unconfirmed explains how to confirm it, or refusal
-	// explains why it cannot run.
+	// confirmation is the ID in quorate.dev/confirm with which a user has confirmed the request. If there is none, unconfirmed
+	// explains how to confirm it, or refusal explains why it cannot run.
 	confirmation         string
 	unconfirmed, refusal condition.Condition
 	// next is the requested restore, unless it is refused.
@@ -100,8 +100,8 @@ func (p Planner) reviewRestore(ctx context.Context, c desired.Cluster, observed 
 // reconcile.
 const restoreIDInterval = 15 * time.Minute
 
-// reviewRequest chooses the backup of etcd main, and checks the given confirmation IDs against etcd's current situation. It sets
-// s.main, and s.refusal if the restore cannot run.
+// reviewRequest chooses the backup of etcd main, and checks the given confirmation IDs against etcd's current volumes and quorum.
+// It sets s.main, and s.refusal if the restore cannot run.
 func (p Planner) reviewRequest(ctx context.Context, c desired.Cluster, observed actual.State, s *restoreState) (verdict restore.Verdict, err error) {
 	var newest time.Time
 	s.main, newest, s.refusal, err = p.chooseBackup(ctx, c, "main")
@@ -170,8 +170,8 @@ func (p Planner) observeQuorum(ctx context.Context, c desired.Cluster, observed 
 	return restore.QuorumUnknown
 }
 
-// addRestoreRequests adds the verdict's confirmation requests to the ledger. It returns a condition that explains how to confirm
-// the restore, or zero if the restore is confirmed.
+// addRestoreRequests adds the verdict's confirmation requests to ledger, the plan's list of actions that a user can confirm. It
+// returns a condition that explains how to confirm the restore, or zero if the restore is confirmed.
 func addRestoreRequests(verdict restore.Verdict, ledger *confirm.Ledger) condition.Condition {
 	var first confirm.Request
 	for i, request := range verdict.Requests {
@@ -220,8 +220,9 @@ func (p Planner) RestoreRequests(ctx context.Context, c desired.Cluster, backup 
 	return situation.Review(situation.Now).Requests, nil
 }
 
-// confirmLoss returns the function that decides whether lost resources may be recreated. Deleted resources need no confirmation
-// during a restore, nor do the volumes that the last restore replaced.
+// confirmLoss returns the function that decides whether a VPC or etcd volumes that AWS no longer lists may be recreated, which
+// normally needs a user's confirmation. Deleted resources need no confirmation during a restore, nor do the volumes that the last
+// restore replaced.
 func (s restoreState) confirmLoss(ledger *confirm.Ledger) identity.ConfirmLoss {
 	return func(loss identity.Loss) confirm.Request {
 		ids := slices.DeleteFunc(slices.Clone(loss.IDs), func(id string) bool {
@@ -231,8 +232,8 @@ func (s restoreState) confirmLoss(ledger *confirm.Ledger) identity.ConfirmLoss {
 	}
 }
 
-// chooseBackup picks the backup of one etcd cluster for the requested restore; see findBackup. newest is the time of the store's
-// newest backup. refusal is set if no backup matches, or if another etcd-manager command is queued.
+// chooseBackup picks the backup of one etcd cluster for the requested restore, by name or by time. newest is the time of the
+// store's newest backup. refusal is set if no backup matches, or if another etcd-manager command is queued.
 func (p Planner) chooseBackup(ctx context.Context, c desired.Cluster, etcd string) (b restore.Backup, newest time.Time, refusal condition.Condition, err error) {
 	b = restore.Backup{Etcd: etcd, Store: c.BackupStore(etcd)}
 	store, err := p.OpenBackups(ctx, b.Store)
@@ -277,7 +278,7 @@ func findBackup(all []etcdbackup.Backup, request desired.RestoreRequest, etcd st
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // QueueRestore verifies the backups of the plan's confirmed restore, and adds the restore to the log. The process that holds the
-// cluster's lease then runs it. QueueRestore changes nothing else, so it needs no lease.
+// lock on the cluster then runs it. QueueRestore changes nothing else, so it needs no lock.
 //
 // If a backup is unusable, it refuses the plan and returns nil. confirmCommit is called last, and an error from it prevents the
 // restore.
@@ -369,7 +370,7 @@ func (p Planner) updateRestoreLog(ctx context.Context, c desired.Cluster, change
 	return nil
 }
 
-// restoreSaver returns the function that saves a restore's progress in the log, for [apply.Input.SaveRestore].
+// restoreSaver returns the function that saves a restore's progress in the log, so that a later reconcile can continue it.
 func (p Planner) restoreSaver(c desired.Cluster) func(context.Context, restore.Restore) error {
 	return func(ctx context.Context, r restore.Restore) error {
 		return p.updateRestoreLog(ctx, c, func(log *restore.Log) error { return log.Advance(r) })
@@ -382,7 +383,8 @@ func (p Planner) CancelRestore(ctx context.Context, c desired.Cluster, confirmat
 	return p.restoreSaver(c)(ctx, restore.Restore{Confirmation: confirmation, Phase: restore.Canceled})
 }
 
-// decideRestore queues the requested restore if the plan may proceed, and records the IDs that are refused.
+// decideRestore queues the requested restore if the plan may proceed, and records the confirmation IDs that were refused, with
+// the reasons.
 func (w reconcileRun) decideRestore(ctx context.Context, r *Result) error {
 	if r.Planned.restore.requested && holdReason(*r).Code == "" && !r.Planned.Plan.IsTeardown() {
 		if err := w.planner.QueueRestore(ctx, &r.Planned, func(ctx context.Context) error { return w.Source.ConfirmCommit(ctx, w.Commit) }); err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planRestore adds the requested restore to the plan. While a restore is active, it removes volume changes and rollouts from the
-// plan, but keeps forbidden changes.
+// planRestore adds the etcd restore that the manifests request to the plan. While a restore is requested or running, it removes
+// volume changes and rollouts from the plan, but keeps forbidden changes.
 func (p Planner) planRestore(ctx context.Context, c desired.Cluster, planned *Planned) error {
 	if !planned.compared || !planned.restore.isActive() {
 		planned.warnOfLostQuorum()
@@ -116,7 +116,7 @@ func (p Planner) completeRestore(ctx context.Context, c desired.Cluster, planned
 	}
 	deregistered := blockedGroups(planned.Images)
 	if why := findLostMajority(want, func(group topology.Ref) condition.Condition { return deregistered[group] }); why.Code != "" {
-		return why, nil // this failure is certain, so unlike a preflight problem it cannot be overridden
+		return why, nil // this failure is certain, so a user cannot override it
 	}
 	planned.restore.next = next
 	return condition.Condition{}, nil

@@ -20,22 +20,24 @@ type Result struct {
 
 	Planned Planned
 	Report  apply.Report
-	// Decision is the verdict of the confirmations and approval rules on the plan, or nil if they were not evaluated.
+	// Decision says whether the plan has the user confirmations and approvals that it needs. It is nil if that was not evaluated.
 	Decision *promotion.Decision
 	// Mode is what the reconcile was allowed to do. Hold is why it did not apply the plan.
 	Mode Mode
 	Hold condition.Condition
 	// Err is why there is no plan, or why it could not be started. Report may still have health and repairs.
 	Err error
-	// Cached is set if some AWS responses came from a cache. The result then proves nothing about drift.
+	// Cached is set if some AWS responses came from a cache. The result then proves nothing about changes made to AWS outside
+	// Git.
 	Cached bool
-	// Baseline is for the next checks of the cluster; nil unless there was nothing to do.
+	// Baseline is a snapshot that later checks compare with AWS, instead of planning again. It is nil unless there was nothing to
+	// do.
 	Baseline *Baseline
-	// Unchanged marks a result of [Reconciler.QuickCheck]. Such a result has the cluster's health, drift and images, but of its
-	// resources only the etcd volumes and the instances. Reread is set if the check also read the resources that AWS cannot list
-	// for a whole account.
+	// Unchanged is set if there was no full reconcile, because AWS and the cluster's health still matched the baseline. Such a
+	// result has the cluster's health, drift and images, but of its resources only the etcd volumes and the instances. Reread is
+	// set if the check also read the resources that AWS cannot list for a whole account.
 	Unchanged, Reread bool
-	// Memo is for the cluster's next [Request]. It is nil unless a plan is being applied.
+	// Memo caches AWS responses and check results for the cluster's next [Request]. It is nil unless a plan is being applied.
 	Memo *Memo
 }
 
@@ -101,8 +103,8 @@ func describeFailure(err error) condition.Condition {
 	return apply.ReasonOf(err)
 }
 
-// listRegressions returns a condition if workloads got worse during the latest rollout. That blocks promotion to later
-// environments.
+// listRegressions returns a condition if workloads got worse during the latest rollout. That keeps the commit from being applied
+// to later environments.
 func listRegressions(report apply.Report, current health.Report) []condition.Condition {
 	if current.NeedsAttention() {
 		return nil // the health findings already report it

@@ -48,7 +48,7 @@ func describeRollout(p Planned) render.Rollout {
 			if canaryEnd, exists := canaryEnds[group.Role]; !exists {
 				canaryEnds[group.Role] = elapsed + min(s.SecondsPerInstance, s.Seconds)
 			} else {
-				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel still waits for the first group's canary
+				elapsed = max(elapsed, canaryEnd) // a group that rolls in parallel waits for the first group's first new node
 			}
 			out.Stages = append(out.Stages, s)
 			elapsed += s.Seconds

@@ -17,7 +17,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// settingsDocument holds the last accepted settings, in the cluster's folder of the state store.
+// settingsDocument holds the accepted settings, those of the last manifests that were allowed to proceed, in the cluster's folder
+// of the state store.
 const settingsDocument = identity.SettingsDocument
 
 // AcceptedSettings reads the settings of the last manifests that were allowed to proceed. found is false if Quorate has
@@ -26,7 +27,7 @@ func AcceptedSettings(ctx context.Context, store *state.Store) (s desired.Settin
 	return state.Get[desired.Settings](ctx, store, settingsDocument)
 }
 
-// storedState is what Quorate has stored about a cluster, apart from its identity.
+// storedState is what Quorate has stored about a cluster, apart from its account, region, VPC and etcd volumes.
 type storedState struct {
 	// accepted has no name if there are no accepted settings.
 	accepted desired.Settings
@@ -34,8 +35,8 @@ type storedState struct {
 	restores restore.Log
 }
 
-// loadStored reads the cluster's accepted settings, restore log and pause. It fails if the manifests claim something that belongs
-// to another cluster. The caller must then read nothing else from the stores that they name.
+// loadStored reads the cluster's accepted settings, its record of etcd restores, and its pause. It fails if the manifests use a
+// store, name or resource that belongs to another cluster. The caller must then read nothing else from the stores that they name.
 func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s storedState, err error) {
 	if c.ConfigBase == "" {
 		return s, nil // planning reports a missing configBase later
@@ -47,7 +48,8 @@ func (p Planner) loadStored(ctx context.Context, c desired.Cluster) (s storedSta
 	var failed [3]error // only the first is returned, because they usually share a cause
 	panicErr := awsapi.RunConcurrently(func() error {
 		s.accepted, _, failed[0] = AcceptedSettings(awsapi.WithConfiguration(ctx), store)
-		// Accepted manifests have already been checked. Repairs without a plan have no Identity, and use only accepted settings.
+		// Accepted manifests have already been checked for such conflicts. p.Identity is nil when the cluster is repaired without
+		// a plan, which uses only accepted settings.
 		if failed[0] == nil && p.Identity != nil && s.accepted.Digest != c.Digest {
 			failed[0] = p.Identity.CheckClaims(awsapi.WithConfiguration(ctx), c)
 		}
@@ -78,8 +80,9 @@ func (s storedState) pauseReason(annotation string) string {
 	return s.pause.String() + "; quorate.dev/paused: " + annotation
 }
 
-// saveSettings records the manifests' settings as accepted in Apply mode. In other modes it records only a pause, which is always
-// safe, a waiting restore, the upgrade steps and, for a cluster without a record, the settings needed to connect to it.
+// saveSettings records the manifests' settings as accepted if the plan is about to be applied. Otherwise it records only a pause,
+// which is always safe, a waiting etcd restore, the intermediate versions of a Kubernetes upgrade and, for a cluster without a
+// record, the settings needed to connect to it.
 func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Planned, mode Mode) error {
 	next := planned.accepted
 	switch {
@@ -105,7 +108,7 @@ func (p Planner) saveSettings(ctx context.Context, c desired.Cluster, planned Pl
 	if planned.restore.requested {
 		next.WaitingRestore = c.Policy.Restore.Text
 	}
-	// Pin the upgrade steps even while the plan waits for a window or an approval.
+	// Fix the intermediate Kubernetes versions even while the plan waits for a maintenance window or an approval.
 	if planned.compared && (mode == Apply || len(planned.UpgradeSteps) > 0) {
 		next.UpgradeSteps = planned.UpgradeSteps
 	}
@@ -141,8 +144,8 @@ func isCloudOnly(c desired.Cluster) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(c.Rolling)), func(pace topology.RollingUpdate) bool { return pace.CloudOnly })
 }
 
-// previousAPI returns the [desired.Settings.PreviousAPI] to save with next. It keeps the old API endpoint until the plan is
-// empty.
+// previousAPI returns the former Kubernetes API endpoint to save with next, or nil. After the endpoint changes, the old one is
+// kept until the plan is empty, because the new one may not work yet.
 func (p Planned) previousAPI(next desired.Settings) *desired.APIEndpoint {
 	switch {
 	case p.Plan.Empty():

@@ -15,20 +15,24 @@ type Source interface {
 	// EvaluateRules decides whether a plan may be applied now. It is called in every reconcile that has a plan, so that a rollout
 	// stops when its maintenance window closes.
 	EvaluateRules(ctx context.Context, r promotion.Request) promotion.Decision
-	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError] unless the commit is
-	// known to be the newest.
+	// ConfirmCommit is called before a step that cannot be undone. It returns a [*condition.WaitError], which makes the step
+	// wait, unless the commit is known to be the newest.
 	ConfirmCommit(ctx context.Context, commit string) error
-	// HealthChecks returns the health checks of the cluster's environment. An error means that the rules are invalid.
+	// HealthChecks returns the CloudWatch and Prometheus checks that quorate.yaml sets for the cluster. An error means that the
+	// rules are invalid.
 	HealthChecks(c desired.Cluster) (rules.HealthChecks, error)
-	// CheckWindow returns the zero condition if routine maintenance of the cluster may start now.
+	// CheckWindow returns why routine maintenance of the cluster must wait, or the zero condition if it may start now.
 	CheckWindow(c desired.Cluster) condition.Condition
 	// RecordStart durably records what a reconcile is about to do. If it fails, the plan is not applied.
 	RecordStart(r Result, commit string) error
-	// AuditedIdentity returns the cluster's identity from the audit log, or the zero value if there is none.
+	// AuditedIdentity returns the cluster's identity (where in AWS it was last seen) from the audit log, or the zero value if
+	// there is none.
 	AuditedIdentity(ctx context.Context, cluster string) (identity.Identity, error)
-	// TracksDrift reports whether differences that appear after the manifests were applied are subject to the drift policy.
+	// TracksDrift reports whether differences that appear after the manifests were applied count as drift, which the cluster's
+	// policy may say to report rather than correct.
 	TracksDrift() bool
-	// ConfirmsPlans reports whether a user has approved the plan directly. A first plan then needs no annotation.
+	// ConfirmsPlans reports whether a user has approved the plan directly. Quorate's first plan for an existing cluster then
+	// needs no quorate.dev/confirm annotation.
 	ConfirmsPlans() bool
 }
 

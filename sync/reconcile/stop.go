@@ -10,12 +10,14 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// Stopped reports whether the control plane is scaled to zero because the current or the last accepted manifests ask for that.
+// Stopped reports whether the control plane is scaled to zero because the current manifests, or the last ones that were allowed
+// to proceed, ask for that.
 func (p Planned) Stopped() bool {
 	return apply.Observed{Have: p.State.Topology, Instances: p.State.Instances, Stopped: p.Cluster.Policy.Stopped || p.accepted.Stopped}.IsStopped()
 }
 
-// checkStop adds a warning if the plan stops the cluster. It refuses to stop a blocked group, which could not be started again.
+// checkStop adds a warning if the plan scales the cluster to zero. It refuses to stop a group in blocked, because its AMI is
+// deregistered and it could not be started again.
 func (p *Planned) checkStop(blocked map[topology.Ref]condition.Condition) {
 	if !p.Plan.Stops() {
 		return

@@ -16,7 +16,7 @@ import (
 // DriftContext returns the context of the commit status that reports a cluster's drift.
 func DriftContext(cluster string) string { return "quorate/drift/" + cluster }
 
-// buildSummary returns the text for [status.Status.Summary]. It is "" unless the applier is done.
+// buildSummary returns one line that tells users what the reconcile did. It is "" if a step is waiting or has failed.
 func buildSummary(p Planned, report apply.Report) string {
 	switch {
 	case report.State() != apply.Done:
@@ -43,7 +43,8 @@ func buildSummary(p Planned, report apply.Report) string {
 	return text + describeCaveats(p, report)
 }
 
-// karpenterWait returns a condition if an upgrade step is done except for the nodes that Karpenter replaces, and otherwise zero.
+// karpenterWait returns a condition if an upgrade to an intermediate Kubernetes version is done except for the nodes that
+// Karpenter replaces, and otherwise zero.
 func (p Planned) karpenterWait() condition.Condition {
 	hasKarpenter := slices.ContainsFunc(p.State.Instances, func(m topology.Instance) bool { return m.NodePool != "" })
 	if hasKarpenter && p.Plan.Empty() && !p.Plan.UpgradeStep.IsLast() {

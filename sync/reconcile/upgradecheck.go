@@ -15,20 +15,22 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// UpgradeAPI is what a plan reads from a cluster before a minor upgrade; [kube.PortForwarder] implements it.
+// UpgradeAPI is the part of the Kubernetes API that the planner reads before a minor version upgrade; [kube.PortForwarder]
+// implements it.
 type UpgradeAPI interface {
 	Kubernetes
 	ReadDeprecations(ctx context.Context, instances []string) kube.Deprecations
 }
 
-// ErrNoKubernetes is the error of [Planner.OpenUpgradeAPI] without credentials for the cluster.
+// ErrNoKubernetes means that there are no credentials for the cluster's Kubernetes API.
 var ErrNoKubernetes = errors.New("no access to Kubernetes; give --keys-from-state or --kubeconfig")
 
 // upgradeCheckTimeout keeps an API server that hangs from delaying the plan.
 const upgradeCheckTimeout = 30 * time.Second
 
 // checkUpgrade warns about what a minor upgrade would break or wait for: removed APIs that are in use, and obstacles to draining
-// any worker, including those that only a later upgrade step replaces. It reports whether the check ran and reached Kubernetes.
+// any worker, including those that are replaced only at a later minor version of the upgrade. It reports whether the check ran
+// and reached Kubernetes.
 func (p Planner) checkUpgrade(ctx context.Context, c desired.Cluster, planned *Planned, nodeInfo nodeList) (reached bool) {
 	if !planned.minorUpgrade || planned.Plan.Empty() {
 		return false

@@ -18,7 +18,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// upgradeStepText returns the prefix for status texts during an upgrade step, or "" if there is no step.
+// upgradeStepText returns the prefix for status texts during an upgrade step, or "" if there is none. An upgrade across several
+// Kubernetes minor versions takes one step for each.
 func (p Planned) upgradeStepText() string {
 	if p.Plan.UpgradeStep == nil {
 		return ""
@@ -64,8 +65,8 @@ func intermediateMinors(want desired.Cluster, have topology.Topology, instances 
 const maxUpgradeSteps = 20
 
 // resolveUpgradeSteps picks a full version for each minor version. In order of preference, it takes the one in the manifests, the
-// one that an earlier reconcile pinned, the one that reviewers saw, or the channel's recommendation. A change to the channel
-// therefore does not affect an upgrade that was already reviewed or merged.
+// one that an earlier reconcile pinned, the one that reviewers saw in the pull request's plan, or the kops channel's
+// recommendation. A change to the channel therefore does not affect an upgrade that was already reviewed or merged.
 func (p Planner) resolveUpgradeSteps(ctx context.Context, c desired.Cluster, minors []int, pinned map[int]string) (map[int]string, error) {
 	steps := map[int]string{}
 	load := sync.OnceValues(func() (channel.Channel, error) { return p.Channel.Load(ctx, c.Channel()) })

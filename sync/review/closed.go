@@ -45,7 +45,8 @@ func (s *Service) finishClosedPulls(ctx context.Context, open map[int]host.PullR
 	s.failAbandonedStatuses(ctx, open)
 }
 
-// forgetPull drops the state of a closed pull request. Its commands may still be polled for a while; see [Service.keepListening].
+// forgetPull drops the state of a closed pull request. The service may still poll it for commands for a few minutes, so that a
+// user can pause a cluster right after the merge.
 func (s *Service) forgetPull(number int) {
 	s.keepListening(number)
 	delete(s.pulls, number)
@@ -79,8 +80,8 @@ func (s *Service) runFinalCheck(ctx context.Context, pr host.PullRequest) error 
 	return s.runCommands(ctx, pr, p)
 }
 
-// failAbandonedStatuses sets pending plan statuses to error if their commit is no longer the head of a pull request or merge
-// group.
+// failAbandonedStatuses sets pending plan statuses to error if their commit is no longer the head of a pull request or of an
+// entry in the merge queue.
 func (s *Service) failAbandonedStatuses(ctx context.Context, open map[int]host.PullRequest) {
 	heads := map[string]bool{}
 	for _, pr := range open {

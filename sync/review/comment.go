@@ -28,8 +28,9 @@ const (
 	maxNote = 1500
 )
 
-// renderComment returns the plan comment in Markdown. It starts with hidden [commentMetadata] lines. Untrusted text is put in
-// code spans or escaped by the renderer, so that it cannot create a link, mention a user or start any markup.
+// renderComment returns the plan comment in Markdown. It starts with hidden lines that record which commit and plans it shows.
+// Untrusted text is put in code spans or escaped by the renderer, so that it cannot create a link, mention a user or start any
+// markup.
 func (res reviewResult) renderComment() string {
 	var b strings.Builder
 	state, why := res.rollUpStatus()
@@ -83,8 +84,8 @@ func (res reviewResult) groupByHeadline() (groups [][]clusterPlan) {
 	return groups
 }
 
-// listRequirements describes what the rules require before the plan is applied. For a cluster that moves out of an environment,
-// it describes that environment's rules, which still apply to the move.
+// listRequirements describes what the rules in quorate.yaml require before the plan is applied. For a cluster that moves out of
+// an environment, a group of clusters with the same rules, it describes that environment's rules, which still apply to the move.
 func (res reviewResult) listRequirements(plan clusterPlan) (lines []string) {
 	if old := res.formerEnvironment(plan); old != "" {
 		needs := res.rules.Requirements(res.impact.baseClusters[plan.name].File, diff.Risks(), res.at)

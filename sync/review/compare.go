@@ -26,11 +26,13 @@ type change struct {
 	// behind is true if the base branch has changed the cluster since the pull request branched off. The plan then includes
 	// changes that the head does not have.
 	behind bool
-	// unapplied are the commits of the branch that the plan includes, newest first.
+	// unapplied are the commits of the base branch that the cluster has not applied yet and that the plan therefore includes,
+	// newest first.
 	unapplied []Commit
 	// trustedStore is true if the base branch also names the cluster's state store, so that it is safe to read.
 	trustedStore bool
-	// described is true if the base branch has the cluster, or allows a pull request to adopt it.
+	// described is true if the base branch has the cluster, or its quorate.yaml lists it under adopt, as an existing cluster that
+	// a pull request may add.
 	described bool
 	// filesHash is the hash of the cluster's files in the merge result.
 	filesHash string
@@ -68,7 +70,8 @@ func (impact pullImpact) errorProblems() []desired.Problem {
 	return slices.DeleteFunc(slices.Clone(impact.problems), func(p desired.Problem) bool { return p.Severity != desired.Error })
 }
 
-// compareUnits finds the clusters that differ between the base branch and the merge result. Both maps are keyed by unit path.
+// compareUnits finds the clusters that differ between the base branch and the merge result. Both maps are keyed by the path of a
+// unit, the folder or file that holds a cluster's manifests.
 func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	impact := pullImpact{baseClusters: manifests.Clusters(branch)}
 	mergedPaths := manifests.Paths(merged)
@@ -102,6 +105,7 @@ func compareUnits(branch, merged map[string]manifests.Unit) pullImpact {
 	return impact
 }
 
+// addProblems adds the problems of one folder or file of manifests, and notes whether kops has yet to be run on it.
 func (impact *pullImpact) addProblems(u manifests.Unit) {
 	impact.problems = append(impact.problems, u.Problems...)
 	impact.retry = impact.retry || u.Retry
@@ -181,7 +185,7 @@ func (s *Service) readUnits(ctx context.Context, commit string, pr host.PullRequ
 		defer cancel()
 		mergeKops := kops(limited)
 		if !mayPlan {
-			mergeKops.Expand = nil // the field check can stay, because it shows kops only field names
+			mergeKops.Expand = nil // the check for unknown fields can stay, because kops sees only field names
 		}
 		merged, err = s.readUnitsAt(commit, mergeKops)
 	}

@@ -27,7 +27,8 @@ type Repository interface {
 
 // Config holds the dependencies and settings of a [Service].
 type Config struct {
-	// Shard, if set, is appended to the context of the roll-up commit status.
+	// Shard, if set, names this service among several that share the repository. It is appended to the context of the commit
+	// status that summarizes a pull request.
 	Shard      string
 	Host       host.Host
 	Repository Repository
@@ -44,7 +45,8 @@ type Config struct {
 	// CheckManaged returns an error for a cluster that exists outside the repository. described is true if the base branch has
 	// the cluster or allows adopting it.
 	CheckManaged func(ctx context.Context, c desired.Cluster, described bool) error
-	// Owner is [manifests.Reader.Owner].
+	// Owner returns the path of the manifests from which a cluster is managed, or "". If other manifests describe the same
+	// cluster, only those are invalid.
 	Owner func(cluster string) string
 	// Unapplied lists the commits up to base that changed a cluster of the branch and are not completely applied, newest first.
 	Unapplied func(c desired.Cluster, base string) ([]Commit, error)
@@ -68,7 +70,7 @@ type Config struct {
 	PendingStatuses func() []commitstatus.Status
 	// Explain returns a text that describes what a cluster of the branch is waiting for.
 	Explain func(cluster string) string
-	// Rollouts provides the rollout progress that is shown on merged pull requests.
+	// Rollouts reports how far merged changes have been applied, for a comment on their pull requests.
 	Rollouts Rollouts
 	// PlanOnly is true if the service applies nothing. Only the plan and explain commands are accepted then.
 	PlanOnly bool

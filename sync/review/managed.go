@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/sync/reconcile"
 )
 
-// markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt.
+// markDescribed marks the clusters that the base branch has at the same configBase, or that its quorate.yaml lists under adopt,
+// as existing clusters that a pull request may add.
 func (s *Service) markDescribed(impact pullImpact, base string) {
 	adoptable := s.readRules(base).Adopt
 	for i, c := range impact.changes {
@@ -32,8 +33,9 @@ func (s *Service) planManaged(ctx context.Context, c change) (reconcile.Planned,
 	return s.cfg.Plan(ctx, c.want, c.trustedStore)
 }
 
-// planFromError converts a planning error to a result. A manifest that claims a cluster or resource that is not its own fails the
-// check. A pull request that removes such a manifest succeeds, because that is the remedy.
+// planFromError converts a planning error to a result. The commit status is a failure if the manifests name a cluster that the
+// repository does not manage, or use a resource of another cluster. A pull request that removes such manifests succeeds, because
+// that is the remedy.
 func planFromError(c change, err error) clusterPlan {
 	why := apply.ReasonOf(err)
 	if why.Code != condition.ClaimConflict && why.Code != condition.ClusterNotManaged {

@@ -15,7 +15,8 @@ type Commit struct{ Hash, Author, Subject string }
 // maxUnappliedListed bounds the unapplied commits that a comment names for one cluster.
 const maxUnappliedListed = 10
 
-// markBehind marks the clusters whose files at the head differ from those of the merge result.
+// markBehind marks the clusters whose files at the pull request's head differ from those of the merge result, because the base
+// branch has changed them too.
 func (s *Service) markBehind(changes []change, head, merged string) {
 	if head == merged {
 		return
@@ -27,7 +28,8 @@ func (s *Service) markBehind(changes []change, head, merged string) {
 	}
 }
 
-// hashUnits maps the path of each unit at a commit to its tree hash. The map is empty if the commit cannot be listed.
+// hashUnits maps the path of each cluster's folder or file at a commit to its tree hash. The map is empty if the commit cannot be
+// listed.
 func (s *Service) hashUnits(commit string) map[string]string {
 	listing, _ := s.cfg.Repository.Units(commit, s.cfg.Path)
 	hashes := map[string]string{}

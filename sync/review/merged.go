@@ -13,12 +13,13 @@ import (
 )
 
 const (
-	// listenAfterEnd is how long a pull request is polled for commands after its rollouts have ended. A webhook works at any time.
+	// listenAfterEnd is how long a pull request is polled for commands after its rollouts have ended. A rollout is the applying
+	// of a merged change to one cluster. A webhook works at any time.
 	listenAfterEnd = 15 * time.Minute
 	// listenAfterClose is how long a closed pull request without a rollout is polled for commands.
 	listenAfterClose = 5 * time.Minute
-	// followLimit is how long after a rollout's end its progress comment is retried, and how long a halted rollout accepts
-	// commands.
+	// followLimit is how long after a rollout's end its progress comment is retried, and how long a rollout that stopped for bad
+	// health accepts commands.
 	followLimit = 24 * time.Hour
 )
 
@@ -28,7 +29,7 @@ type Rollouts struct {
 	Tracker *rollouts.Tracker
 	// FindPullRequest fills in the pull request of a record, if the Git host knows it by now.
 	FindPullRequest func(context.Context, rollouts.Record)
-	// Cluster returns the version of a cluster that the service has accepted, and whether there is one.
+	// Cluster returns the version of a cluster that the service has read from the branch, and whether there is one.
 	Cluster func(name string) (desired.Cluster, bool)
 }
 
@@ -94,7 +95,7 @@ func (s *Service) followMerged(ctx context.Context, open map[int]host.PullReques
 			m = &mergedPull{handled: map[int64]bool{}}
 		}
 		followed[number] = m
-		// The review of the open pull request answers commands until its final check has finished.
+		// The review of the open pull request answers commands until it has processed the last comments from before the close.
 		_, isOpen := open[number]
 		underReview := isOpen || s.pulls[number] != nil || s.running[number] != nil
 		if err := s.followPull(ctx, number, m, records, listen && !underReview); err != nil && ctx.Err() == nil {
@@ -116,6 +117,7 @@ func (s *Service) addWithoutRollout(byNumber map[int][]rollouts.Record, announce
 	}
 }
 
+// followPull answers the new commands on a merged pull request if answer is set, and updates its progress comment if needed.
 func (s *Service) followPull(ctx context.Context, number int, m *mergedPull, records []rollouts.Record, answer bool) (err error) {
 	if answer {
 		err = s.answerMerged(ctx, number, m, records)
@@ -176,7 +178,7 @@ func (s *Service) updateProgress(ctx context.Context, number int, m *mergedPull,
 }
 
 // answerMerged runs the new commands on a merged pull request. It makes only one API request if there are none. Commands apply to
-// the clusters of the pull request's rollouts, in the version that the service has accepted.
+// the clusters of the pull request's rollouts, as the branch describes them.
 func (s *Service) answerMerged(ctx context.Context, number int, m *mergedPull, records []rollouts.Record) error {
 	comments, err := s.cfg.Host.Comments(ctx, number, time.Time{})
 	if err != nil {

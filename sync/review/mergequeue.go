@@ -71,6 +71,8 @@ func (s *Service) reviewMergeGroup(ctx context.Context, ref string) {
 	s.schedule.CancelRetry(ref)
 }
 
+// planMergeGroup plans the clusters that a merge group changes, and posts the commit statuses. retry is true if they include a
+// failure that a retry might fix.
 func (s *Service) planMergeGroup(ctx context.Context, group *mergeGroup) (retry bool, err error) {
 	pr := group.listed
 	// Only a user with write access can queue a pull request, and that permits the plan of a fork.

@@ -15,7 +15,7 @@ type observation struct {
 	// aws is a digest of the cluster's resources and instances, and at is when they were read.
 	aws string
 	at  time.Time
-	// blockers is a digest of what a change would wait for.
+	// blockers is a digest of what would delay a change to the cluster, such as nodes that are not ready.
 	blockers [sha256.Size]byte
 }
 

@@ -42,7 +42,8 @@ type clusterPlan struct {
 	// planDigest is a digest of the planned changes. awsDigest is a digest of the AWS state that they were planned against.
 	planDigest, awsDigest string
 	plannedAt             time.Time
-	// filesHash and rulesKey identify the inputs of the plan; see [Service.isPlanCurrent].
+	// filesHash identifies the planned files, and rulesKey the state store and whether it may be read. The plan is redone if
+	// either changes.
 	filesHash, rulesKey string
 	retry               bool // planning failed, and a retry may succeed without any change to the pull request
 }
@@ -182,7 +183,8 @@ func statusText(plan clusterPlan, p reconcile.Planned) string {
 	return strings.Join(parts, "; ")
 }
 
-// digestAWSState returns the hex SHA-256 of the resources, IDs, instances and leftovers that a plan observed in AWS.
+// digestAWSState returns the hex SHA-256 of what a plan observed in AWS: the resources, their IDs, the instances, and the
+// leftovers, which have the cluster's tags but are not managed.
 func digestAWSState(p reconcile.Planned) string {
 	sum := sha256.New()
 	encoder := json.NewEncoder(sum)
@@ -204,7 +206,8 @@ func digestAWSState(p reconcile.Planned) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// publishPlans publishes a page for each plan that has none for this head yet. It returns the URL of the index of all plans.
+// publishPlans publishes a page in the web UI for each plan that has none for this head yet. It returns the URL of the index of
+// all plans.
 func (s *Service) publishPlans(pr host.PullRequest, p *pullState) (indexURL string) {
 	for name, plan := range p.plans {
 		if plan.planDigest == "" {

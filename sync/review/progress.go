@@ -26,8 +26,8 @@ var inlineEscapes = strings.NewReplacer(
 
 func escapeInline(text string) string { return inlineEscapes.Replace(printable.Line(text)) }
 
-// progressComment renders the rollout comment on a merged pull request. Its text does not depend on the current time, so the
-// comment is edited only when a rollout changes.
+// progressComment renders the comment on a merged pull request that shows each cluster's rollout: how far it has applied the
+// change. Its text does not depend on the current time, so the comment is edited only when a rollout changes.
 func progressComment(records []rollouts.Record) string {
 	var b strings.Builder
 	for _, r := range records {

@@ -124,7 +124,8 @@ func (cc commandContext) checkPlanWasSeen(c host.Comment) (seen commentMetadata,
 	return seen, refusal
 }
 
-// permittedHeadMark matches the hidden line in a reply to "/quorate plan" that records the permitted head.
+// permittedHeadMark matches the hidden line in a reply to "/quorate plan" that records which commit a reviewer has allowed to be
+// planned.
 var permittedHeadMark = regexp.MustCompile(`(?m)^<!-- plans ([0-9a-f]{40}) -->\s*$`)
 
 // restoreForkPermission permits planning a fork's head if one of the service's earlier replies shows that a reviewer asked for

@@ -36,7 +36,7 @@ type Service struct {
 	// tracked holds the pull requests that were open at their last check. It is persisted, so that the last comments on a pull
 	// request are processed even if it is closed while no service is running.
 	tracked map[int]host.PullRequest
-	// merged holds the merged pull requests whose rollouts are being reported.
+	// merged holds the merged pull requests that the service still answers, or updates with the progress of their change.
 	merged map[int]*mergedPull
 	// mergeGroups holds the entries of the branch's merge queue, by ref.
 	mergeGroups map[string]*mergeGroup
@@ -60,13 +60,15 @@ type pullState struct {
 	plans   map[string]clusterPlan // by cluster name
 	// lastComment is the body of the plan comment as this process last wrote it.
 	lastComment string
-	// commentExpires is when the comment must be rewritten because a freeze begins or ends. Zero means never.
+	// commentExpires is when the comment must be rewritten because a freeze, a period in which quorate.yaml forbids changes,
+	// begins or ends. Zero means never.
 	commentExpires time.Time
 	// permittedHead is the head commit of a fork that a reviewer has asked to plan.
 	permittedHead string
 	// closed is true once the pull request is no longer open.
 	closed bool
-	// merged is set for commands that arrive after the final check. See [Service.answerMerged].
+	// merged is set only while the service answers commands that were written after the pull request was closed. It limits which
+	// commands are accepted.
 	merged *mergedState
 	// finalCheckAttempts counts the failed attempts to process the last comments of a closed pull request.
 	finalCheckAttempts int
@@ -261,7 +263,7 @@ func (s *Service) reviewPull(ctx context.Context, pr host.PullRequest, notified 
 	return p.needsRetry(), commandErr
 }
 
-// mayPlan reports whether kops may be run on the head of a pull request. A fork needs the sandbox, and either
+// mayPlan reports whether kops may be run on the head of a pull request. A fork needs a working sandbox for kops, and either
 // [Config.PlanForks] or a reviewer's request. p is nil for a new pull request.
 func (s *Service) mayPlan(pr host.PullRequest, p *pullState) bool {
 	if !pr.Fork {
@@ -289,8 +291,8 @@ func (s *Service) reloadIfNeeded(ctx context.Context, pr host.PullRequest, p *pu
 	return err
 }
 
-// loadPull fetches a pull request and computes its impact. A problem that the author must fix is recorded in the result's refused
-// field, and is not returned as an error.
+// loadPull fetches a pull request and finds what merging it would change. A problem that the author must fix is recorded in the
+// result's refused field, and is not returned as an error.
 func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan bool) (*pullState, error) {
 	p := &pullState{}
 	impact, err := s.fetchImpact(ctx, pr, mayPlan)
@@ -313,7 +315,8 @@ func (s *Service) loadPull(ctx context.Context, pr host.PullRequest, mayPlan boo
 	return p, nil
 }
 
-// fetchImpact fetches the head and the base of a pull request and computes its impact. It fails if either ref has moved.
+// fetchImpact fetches the head and the base of a pull request and finds what merging it would change. It fails if either ref has
+// moved.
 func (s *Service) fetchImpact(ctx context.Context, pr host.PullRequest, mayPlan bool) (pullImpact, error) {
 	for ref, want := range map[string]string{pr.HeadRef: pr.Head, "refs/heads/" + pr.Base: pr.BaseCommit} {
 		got, err := s.cfg.Repository.Fetch(ctx, ref)

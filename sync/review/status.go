@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/sync/hosts/host"
 )
 
-// rollUpContext is the context of the commit status for the whole pull request. A cluster's status has the context
-// rollUpContext/NAME.
+// rollUpContext is the context of the roll-up, the commit status that summarizes the whole pull request. A cluster's status has
+// the context rollUpContext/NAME.
 const rollUpContext = "quorate/plan"
 
 // A reviewResult holds everything needed to render the commit statuses and the comment of one pull request.
@@ -29,7 +29,7 @@ type reviewResult struct {
 	blocked condition.Condition
 	// rules are the rules of the base branch.
 	rules rules.Rules
-	// at is the time of the review, which determines the freezes that the comment mentions.
+	// at is the time of the review, which determines the no-change periods of quorate.yaml that the comment mentions.
 	at time.Time
 	// indexURL links to the pages of all plans. It is empty if there are none.
 	indexURL string

@@ -136,8 +136,9 @@ func (s *Schedule) Triggers(ctx context.Context) iter.Seq[Trigger] {
 	}
 }
 
-// RequeueSoon schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting counts as
-// progress, so it resets the count of failures. For unchanged, see [Backoff].
+// RequeueSoon schedules a retry for a cluster whose last reconcile is waiting for something, and returns the delay. Waiting
+// counts as progress, so it resets the count of failures. The delay grows with unchanged, the number of consecutive reconciles
+// that found nothing new.
 func (s *Schedule) RequeueSoon(cluster string, unchanged int) time.Duration {
 	return s.requeueWithoutFailure(cluster, Backoff(s.cfg.WaitInterval, unchanged))
 }

@@ -14,7 +14,8 @@ import (
 
 const (
 	pauseFile = "pause.json"
-	// maxEvents bounds the unaudited events of a cluster, in case no service audits them. The newest are kept.
+	// maxEvents bounds the pauses and resumes that wait to be copied to the audit log, in case no service runs to copy them. The
+	// newest are kept.
 	maxEvents = 200
 	// maxReason is the maximum length of a reason in characters. The audit log has the same limit.
 	maxReason = 300
@@ -61,7 +62,7 @@ type PauseState struct {
 }
 
 // Pause reads the cluster's pause from S3. It returns nil if the cluster is not paused. After an error, the caller must not start
-// a disruption.
+// a step that disrupts the cluster.
 func (s *Store) Pause(ctx context.Context) (*Pause, error) {
 	doc, err := s.PauseState(ctx)
 	return doc.Pause, err

@@ -21,7 +21,7 @@ const (
 	requestTimeout = 5 * time.Second
 	// retryInterval is the time until a failed upload is tried again.
 	retryInterval = time.Second
-	// maxDocument is the maximum size of a document in bytes. It leaves room for the term that is stored with it.
+	// maxDocument is the maximum size of a document in bytes. It leaves room for the ID of the leader, which is stored with it.
 	maxDocument = kopsstore.MaxObject - 1024
 )
 
@@ -44,9 +44,9 @@ type SessionConfig struct {
 	Log  *slog.Logger
 }
 
-// A Session holds the documents of a service for one leadership term. Opening a document stamps it with the term, which
-// changes its ETag, so that no write of an earlier leader can succeed afterwards. Changes are uploaded in the background,
-// and several changes of a document become one upload. It is safe for concurrent use.
+// A Session holds the documents of a service for one term, a period in which this process is the leader. Opening a document
+// stamps it with the term, which changes its ETag, so that no write of an earlier leader can succeed afterwards. Changes are
+// uploaded in the background, and several changes of a document become one upload. It is safe for concurrent use.
 type Session struct {
 	cfg SessionConfig
 	// ctx outlives the term: the last changes are uploaded while the service stops.
@@ -234,7 +234,7 @@ func (d *Document) Save(value any) error {
 	return nil
 }
 
-// Flush calls [Session.Flush], so it also waits for the other documents of the session.
+// Flush returns once S3 has every saved change of this document and of the other documents of its session.
 func (d *Document) Flush() error { return d.session.Flush() }
 
 // loadAndStamp reads the document from S3, and writes it back with this term. It retries after a conflict, because the previous

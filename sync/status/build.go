@@ -25,14 +25,14 @@ type Input struct {
 
 	// Failure is why there is no plan, or why the plan could not be started.
 	Failure condition.Condition
-	// Locked is set if another process has the cluster's lease.
+	// Locked is set if another process holds the lock on the cluster.
 	Locked bool
 
 	Plan    diff.Plan
 	Rollout render.Rollout
 	// Render returns the plan in the form that reviewers read. It may be nil.
 	Render func() render.Plan
-	// Refusals are the forbidden changes of the plan.
+	// Refusals are the reasons for the plan's forbidden changes. Any of them keeps the whole plan from being applied.
 	Refusals []condition.Condition
 	// StaleRead is set if the refusals may be caused by an outdated read of AWS.
 	StaleRead condition.Condition
@@ -44,12 +44,12 @@ type Input struct {
 	Hold        Hold
 	Approval    Approval
 	Report      apply.Report
-	// ExternalWait is what an empty plan waits for outside AWS.
+	// ExternalWait is what the cluster still waits for although the plan is empty, such as Karpenter replacing its nodes.
 	ExternalWait condition.Condition
 
 	// Restore is set while an etcd restore is running or confirmed.
 	Restore condition.Condition
-	// RetryID is the ID of the confirmation that retries a halted rollout.
+	// RetryID is the ID that a user adds to quorate.dev/confirm to retry a rollout that halted after a health failure.
 	RetryID string
 	// Warnings need a user's attention, but do not keep the manifests from being applied.
 	Warnings []condition.Condition
@@ -57,11 +57,12 @@ type Input struct {
 	Images   Images
 	// Stopped is set if the cluster is scaled to zero as its manifests ask, and Deleted if it is deleted as they ask.
 	Stopped, Deleted bool
-	// Summary says what the reconcile did; see [Status.Summary].
+	// Summary says what the reconcile did, if none of its steps waits or has failed.
 	Summary string
 }
 
-// A Hold says that the repository's rules, or a missing confirmation, block the plan. The zero value blocks nothing.
+// A Hold says that the repository's approval rules, or a missing confirmation by a user, block the plan. The zero value blocks
+// nothing.
 type Hold struct {
 	Active bool
 	Reason condition.Condition
@@ -103,7 +104,8 @@ func Build(in Input) Status {
 	return s
 }
 
-// classifySync returns the sync state. The first case that matches wins. s must have its conditions and Applied set.
+// classifySync returns the sync state: whether AWS matches the manifests and, if not, whether progress is being made. The first
+// case that matches wins. s must have its conditions and Applied set.
 func (in Input) classifySync(s Status) Sync {
 	why := s.SyncReason()
 	switch {
@@ -183,7 +185,7 @@ func (in Input) mergeUnobservable(all []condition.Condition) (kept []condition.C
 	return kept
 }
 
-// listWaits returns the waits of the report, except for steps that only wait for the pause or the rules.
+// listWaits returns what the reconcile waited for, except for steps that only wait for a pause to end or for the approval rules.
 func (in Input) listWaits() []condition.Condition {
 	return slices.DeleteFunc(in.Report.WaitReasons(), func(c condition.Condition) bool { return c.Code == in.Report.Paused.Code })
 }
@@ -222,7 +224,8 @@ func (in Input) mainReason() condition.Condition {
 	return why
 }
 
-// holdReason returns the reason of the hold, with a note on a commit that only relaxes settings, and on the first repair.
+// holdReason returns why the approval rules or a missing confirmation block the plan. It adds a note if the commit only loosens
+// the limits on rollouts and repairs, and the reason for the first repair, if there is one.
 func (in Input) holdReason() condition.Condition {
 	why := in.Hold.Reason
 	if in.Plan.Empty() && in.Plan.HasRelaxedSettings() {
@@ -234,8 +237,8 @@ func (in Input) holdReason() condition.Condition {
 	return why
 }
 
-// deletionBlockers describes the foreign resources that block the deletion of a cluster. It returns none until the instances
-// are gone.
+// deletionBlockers describes the resources outside Quorate's control that block the deletion of a cluster. It returns none until
+// the instances are gone.
 func (in Input) deletionBlockers() (blockers []string) {
 	if !in.Plan.IsTeardown() || len(in.Plan.Instances) > 0 {
 		return nil
@@ -308,7 +311,8 @@ func (in Input) isInFlight() bool {
 	return true
 }
 
-// isFinishingWork reports whether a paused or blocked plan still has work that has not reached a safe point.
+// isFinishingWork reports whether a paused or blocked plan still has work that must not be left half done, such as a repair or a
+// node replacement that has started.
 func (in Input) isFinishingWork() bool {
 	for _, r := range in.Report.Repairs {
 		if r.Reason.Who == condition.Service || r.Err != nil {

@@ -44,13 +44,14 @@ const (
 	// workerDelay applies if only workers are affected. After a spot interruption, Auto Scaling needs about two minutes to
 	// notice.
 	workerDelay = 5 * time.Minute
-	// recoveryDelay allows for a second probe, because a pod in a crash loop is ready now and then.
+	// recoveryDelay allows for a second health check, because a pod in a crash loop is ready now and then.
 	recoveryDelay = 25 * time.Second
 	// progressDelay is how long a change that was blocked or failing must make progress before that counts as a recovery.
 	progressDelay = 5 * time.Minute
 )
 
-// Incidents tracks the open problems of one cluster: one for its health and one for its sync. The zero value has none.
+// Incidents tracks the open problems of one cluster: one for its health, and one for its sync, meaning whether its manifests are
+// applied. The zero value has none.
 type Incidents struct {
 	Health incident `json:"health,omitzero"`
 	Sync   incident `json:"sync,omitzero"`
@@ -152,8 +153,8 @@ func (i *incident) isStillPending(report health.Report) bool {
 	return i.Last.Kind != "" && hasCode(report.Pending, i.Last.Code)
 }
 
-// emitNewFinding returns an event for an additional problem of a cluster whose state has already been reported. If the cluster
-// is down or unknown, only its worst finding is considered.
+// emitNewFinding returns an event for an additional problem of a cluster whose state has already been reported. If the cluster is
+// down or unknown, only its worst finding (problem in the health report) is considered.
 func (i *incident) emitNewFinding(kind EventKind, report health.Report) []Event {
 	findings := report.Findings
 	if kind != EventDegraded {
@@ -249,7 +250,7 @@ func isHalt(c condition.Condition) bool {
 	return slices.Contains(haltCodes, c.Code) || c.Code == condition.RollStillHalted
 }
 
-// reportHalt returns the event for a halted rollout. It returns none until the halt's condition is known.
+// reportHalt returns the event for a rollout that stopped after a health failure. It returns none until the cause is known.
 func (i *incident) reportHalt(halt condition.Condition, now time.Time) []Event {
 	i.setState(EventHalted, now)
 	if halt.Code == "" {

@@ -23,7 +23,8 @@ type Layout struct {
 	// Stages are the groups whose instances are to be replaced, in order. StagesDuration is their estimated total duration.
 	Stages         []render.Stage `json:"stages,omitempty"`
 	StagesDuration time.Duration  `json:"-"`
-	// ZoneLoss is what the loss of each zone would cost a healthy cluster. Show it only while [health.Report.IsSteady].
+	// ZoneLoss is what the loss of each zone would cost a healthy cluster. Show it only while the cluster is healthy, and no node
+	// is starting or being replaced.
 	ZoneLoss []zoneloss.Impact `json:"zoneLoss,omitempty"`
 }
 
@@ -103,8 +104,8 @@ func (in Input) describeLayout() Layout {
 	return l
 }
 
-// stageNumber returns the position of a group among the stages, starting at 1. It returns 0 if none of its instances is
-// replaced.
+// stageNumber returns the position of a group in the order of the rollout, starting at 1. It returns 0 if none of its instances
+// is replaced.
 func (l Layout) stageNumber(group topology.Ref) int {
 	return 1 + slices.IndexFunc(l.Stages, func(s render.Stage) bool { return s.Group == group })
 }

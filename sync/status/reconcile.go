@@ -17,16 +17,17 @@ import (
 type Reconcile struct {
 	Outcome Outcome
 	Requeue Requeue
-	// RequeueAt is when the result of the repository's rules will change. It is set only with [RequeueNever].
+	// RequeueAt is when the result of the repository's approval rules will change, such as when a maintenance window opens. It is
+	// set only with [RequeueNever].
 	RequeueAt time.Time
 
 	// PlanDone means that no change is left, whether the cluster works or not.
 	PlanDone bool
-	// Gated means that the rules or a missing confirmation kept the plan from running. Refused means that waiting does not end
-	// that, or that the plan has a forbidden change.
+	// Gated means that the approval rules or a missing confirmation by a user kept the plan from running. Refused means that
+	// waiting does not end that, or that the plan has a forbidden change.
 	Gated, Refused bool
-	// Stuck means that Quorate can do no more: a rollout has halted, an AMI is deregistered, etcd is full, or foreign
-	// resources block a deletion.
+	// Stuck means that Quorate can do no more: a rollout has halted, an AMI is deregistered, etcd is full, or resources outside
+	// Quorate's control block a deletion.
 	Stuck bool
 	// Observed means that AWS was read, so that Paused and Stopped are known.
 	Observed, Paused, Stopped, Deleted bool
@@ -35,7 +36,7 @@ type Reconcile struct {
 	Steps []Step
 	// WaitCodes has the code of every condition that the reconcile waited for.
 	WaitCodes []condition.Code
-	// Drift counts the drifted resources by the risk of correcting them.
+	// Drift counts the resources that were changed outside Git, by the risk of correcting them.
 	Drift           map[diff.Risk]int
 	Images          Images
 	EtcdUsage       []EtcdUsage
@@ -48,7 +49,7 @@ type Outcome string
 
 // The outcomes, in order of precedence. A reconcile gets the first one that applies.
 const (
-	OutcomeLocked    Outcome = "locked"    // another process had the cluster's lease
+	OutcomeLocked    Outcome = "locked"    // another process had the lock on the cluster
 	OutcomeError     Outcome = "error"     // it could not observe or plan
 	OutcomeRefused   Outcome = "refused"   // the plan has a forbidden change
 	OutcomeFailed    Outcome = "failed"    // AWS refused a step, or did not answer
@@ -64,7 +65,7 @@ type Requeue int
 const (
 	// RequeueNever waits for the next commit, drift check or change of health.
 	RequeueNever Requeue = iota
-	// RequeueSoon continues work in flight, or retries for the lease.
+	// RequeueSoon continues work that has started, or tries again to lock the cluster.
 	RequeueSoon
 	// RequeueUnreachable and RequeueFailed retry with increasing backoff.
 	RequeueUnreachable
@@ -106,8 +107,8 @@ type Change struct {
 	Approval    Approval
 	// Running has the IDs of the instances that are not terminated; nil if AWS was not observed.
 	Running map[string]bool
-	// Quorums has the numbers of healthy etcd members that were observed, and those that remained after a removal that the
-	// gate allowed.
+	// Quorums has the numbers of healthy etcd members that were observed, and those that remained after Quorate took a
+	// control-plane node out of service.
 	Quorums []health.Quorum
 	// RolledBack names the Auto Scaling groups that returned to their previous launch template version.
 	RolledBack []string
@@ -195,7 +196,8 @@ func (in Input) decideRequeue() Requeue {
 	return RequeueNever
 }
 
-// isStuck reports whether Quorate can do no more without a user; see [Reconcile.Stuck].
+// isStuck reports whether Quorate can do no more without a user: a deletion is blocked, etcd is full, an AMI is deregistered, or
+// a failed rollout has been rolled back.
 func (in Input) isStuck() bool {
 	isEtcdFull := func(r controlplane.Repair) bool {
 		return r.Reason.Code == condition.EtcdFull || r.Reason.Code == condition.EtcdNeedsRoute
@@ -246,7 +248,7 @@ func (in Input) describeChange() Change {
 	return c
 }
 
-// onlyRemovesInstances reports whether the plan removes instances, and all of them are surplus.
+// onlyRemovesInstances reports whether the plan removes instances, and replaces none of them, because their groups shrink.
 func (in Input) onlyRemovesInstances() bool {
 	surplus := 0
 	removed := 0
@@ -259,8 +261,8 @@ func (in Input) onlyRemovesInstances() bool {
 	return removed > 0 && surplus >= removed
 }
 
-// listQuorums returns the values for [Change.Quorums]: the observed quorum of each etcd cluster, and the gate's count for each
-// removal.
+// listQuorums returns counts of healthy etcd members: as observed for each etcd cluster, and as left after each removal of a
+// control-plane node.
 func (in Input) listQuorums() (all []health.Quorum) {
 	seen := in.Report.Status
 	for _, v := range in.Report.Etcd {
@@ -269,7 +271,7 @@ func (in Input) listQuorums() (all []health.Quorum) {
 			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyNow, Majority: v.Margin.Majority})
 		}
 	}
-	// A member can leave and return between two reconciles, so the gate's own count is taken as well.
+	// A member can leave and return between two reconciles, so also take the count from the quorum check before each removal.
 	for _, o := range in.Report.Outcomes {
 		if v := o.Verdict; v != nil && v.Answer == quorum.Proceed && o.Acted {
 			all = append(all, health.Quorum{Name: v.Cluster, Voters: v.Margin.Voters, Healthy: v.Margin.HealthyAfter, Majority: v.Margin.Majority})

@@ -52,7 +52,8 @@ type Status struct {
 	Notices   []condition.Condition `json:"notices,omitempty"`
 	Operation Operation             `json:"operation,omitzero"`
 
-	// Applied means that the manifests are fully applied and verified. Drift that is only reported may remain.
+	// Applied means that the manifests are fully applied and verified. Drift (a change made outside Git) that Quorate only
+	// reports may remain.
 	Applied bool `json:"applied"`
 	// Converged means that Applied is set and no reported drift remains.
 	Converged bool `json:"-"`
@@ -60,7 +61,7 @@ type Status struct {
 	Summary string `json:"-"`
 
 	Layout
-	// Reconcile is zero in a status that was stored, or read from a service.
+	// Reconcile has the details of the latest reconcile. It is zero in a status that was stored, or read from a service.
 	Reconcile Reconcile `json:"-"`
 }
 
@@ -77,9 +78,11 @@ type Operation struct {
 	UpgradeStep string `json:"upgradeStep,omitempty"`
 	// Restore is set while a restore of etcd is running or confirmed.
 	Restore condition.Condition `json:"restore,omitzero"`
-	// Halted is set from the halt of a rollout until a commit, a confirmation or a recovery ends it.
+	// Halted is set from when a rollout stops after a health failure until a commit, a user's confirmation or a recovery ends
+	// that.
 	Halted bool `json:"halted,omitempty"`
-	// Halt has the cause and the remedy of the halt. It is zero for the first reconcile, until the ID for a retry is known.
+	// Halt has the cause and the remedy of the halt. It is zero in the reconcile that halts, until the ID with which a user
+	// confirms a retry is known.
 	Halt condition.Condition `json:"halt,omitzero"`
 }
 
@@ -165,6 +168,7 @@ type Stored struct {
 	// Digest is the hash of the manifests. It is empty if the service has no valid manifests.
 	Digest string `json:"manifestDigest,omitempty"`
 	Paused bool   `json:"paused,omitempty"`
-	// Service names the folder with the leader's lease, which tells whether the service is still running.
+	// Service names the folder with the lock that the service's active replica keeps renewing, which tells whether the service is
+	// still running.
 	Service string `json:"service"`
 }

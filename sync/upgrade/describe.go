@@ -32,8 +32,8 @@ func targetsOf(changes []Change) targets {
 }
 
 // alreadyProposed reports whether a pull request proposed all of the changes, or newer ones. A closed pull request counts for all
-// clusters of its environment. A merged one counts only for the clusters that it names, so that a revert is respected and a new
-// cluster is still upgraded.
+// clusters of its environment, the group in quorate.yaml that it upgrades. A merged one counts only for the clusters that it
+// names, so that a revert is respected and a new cluster is still upgraded.
 func alreadyProposed(pr host.OwnPullRequest, changes []Change) bool {
 	var proposed targets
 	if match := targetsComment.FindStringSubmatch(pr.Body); match == nil || json.Unmarshal([]byte(match[1]), &proposed) != nil {

@@ -27,13 +27,14 @@ type Editor struct {
 	Reader  *manifests.Reader
 	// Store is the default state store, for clusters whose manifests name none.
 	Store string
-	// Partial is set if the listing may lack some clusters. Template inputs outside a cluster's folder are then not edited.
+	// Partial is set if Listing, the manifest files that were found, may lack some clusters of the repository. Template inputs
+	// outside a cluster's folder are then not edited.
 	Partial bool
 }
 
 // Edits are the outcome of [Editor.Edit].
 type Edits struct {
-	// Files are the new contents of the edited files, by their paths in the listing.
+	// Files are the new contents of the edited files, by their paths in [Editor.Listing].
 	Files   map[string][]byte
 	Changes []Change
 	Failed  []Note
@@ -41,8 +42,8 @@ type Edits struct {
 	Digests []string
 }
 
-// Edit makes as many of the changes from [Recommend] as it can. If a cluster's version cannot be changed, its images are not
-// changed either.
+// Edit makes as many of the changes of versions and images as it can, in memory. If a cluster's version cannot be changed, its
+// images are not changed either.
 func (e Editor) Edit(changes []Change) Edits {
 	s := editSession{Editor: e, files: map[string][]byte{}, wanted: map[Field]string{}, units: map[string]gitrepo.Unit{}}
 	byFile := map[string]gitrepo.Unit{}
@@ -85,7 +86,7 @@ func (e Editor) Edit(changes []Change) Edits {
 	return out
 }
 
-// localName returns the name by which manifests and messages refer to a path of the listing.
+// localName returns the name by which manifests and messages refer to a path in e.Listing.
 func (e Editor) localName(path string) string {
 	if e.Listing.LocalName == nil {
 		return path
@@ -182,7 +183,7 @@ func (s editSession) findUnwantedChange(before, after manifests.Unit) string {
 	return ""
 }
 
-// parseUnit parses a unit with the given files in place of its own.
+// parseUnit parses a unit, the folder or file of a cluster's manifests, with the given files in place of its own.
 func (s editSession) parseUnit(u gitrepo.Unit, files map[string][]byte) manifests.Unit {
 	return s.Reader.Read(gitrepo.Listing{Units: []gitrepo.Unit{withFiles(u, files)}, LocalName: s.Listing.LocalName}, s.Store)[u.Path]
 }

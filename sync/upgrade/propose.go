@@ -34,8 +34,8 @@ type Proposer struct {
 	Approvals *approval.Store
 	// Head returns the commit that is applied, and its rules. The commit is empty before the first poll.
 	Head func() (commit string, r rules.Rules)
-	// Order decides whether the environments before that of the manifest at path have applied the head and completed their soak
-	// time.
+	// Order decides whether the manifest at path may change yet. quorate.yaml groups clusters into ordered environments, and the
+	// earlier ones must have applied the head and been healthy with it for the configured time.
 	Order func(path string) rules.Verdict
 	// IsSettled reports whether a cluster has applied the head and has been healthy with it.
 	IsSettled func(cluster string) bool
@@ -52,8 +52,8 @@ var (
 	errBehind  = errors.New("the branch has a commit that the service has not read yet")
 )
 
-// Run proposes upgrades at the times that upgrades.schedule names, until ctx ends. A failed run is repeated at the next scheduled
-// time. A run that found an unread commit on the branch is repeated as soon as the head has moved.
+// Run proposes upgrades at the times that upgrades.schedule in quorate.yaml names, until ctx ends. A failed run is repeated at
+// the next scheduled time. A run that found an unread commit on the branch is repeated as soon as the head has moved.
 func (p *Proposer) Run(ctx context.Context) {
 	tick := time.Tick(time.Second) // the schedule can change with any commit
 	var schedule, staleHead string

@@ -38,7 +38,8 @@ type Change struct {
 	Field
 	From string `json:"from"`
 	To   string `json:"to"`
-	// file is [desired.Cluster.File]. A working copy may have several clusters of one name.
+	// file is the manifest with the Cluster document. It identifies the cluster, because a working copy may have several clusters
+	// of one name.
 	file string
 }
 
@@ -66,7 +67,7 @@ var (
 	imageName = regexp.MustCompile(`^[\w./:*+-]{1,300}$`)
 )
 
-// CheckVersion returns an error unless version is a valid argument for [Recommend].
+// CheckVersion returns an error unless version is empty, a Kubernetes minor version such as 1.35, or an exact one such as 1.35.4.
 func CheckVersion(version string) error {
 	if version != "" && (!targetVersion.MatchString(version) || !semver.IsValid(withV(version))) {
 		return fmt.Errorf("%q is not a Kubernetes version; write one such as 1.35.4, or 1.35 for the patch that the channel recommends", version)
@@ -103,7 +104,8 @@ func Recommend(ctx context.Context, fetch channel.Fetch, clusters []desired.Clus
 	return r
 }
 
-// addCluster adds the changes that take a cluster to version and to the channel's images for it. For version, see [Recommend].
+// addCluster adds the changes that take a cluster to version and to the channel's images for it. version is exact, a minor
+// version, or empty for the cluster's own minor.
 func (r *Recommendation) addCluster(c desired.Cluster, ch channel.Channel, version string) error {
 	field := Field{Cluster: c.Name}
 	current := c.KubernetesVersion

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// memberStatus is what one member reported about itself and its cluster in one round.
+// memberStatus is what one member reported about itself and its cluster in one probe.
 type memberStatus struct {
 	err      error // set if it did not answer
 	id       uint64
@@ -42,7 +42,7 @@ type memberEntry struct {
 	learner bool
 }
 
-// round holds the status of every member that has an address, by member name.
+// round is the result of probing every member that has an address once, by member name.
 type round map[string]memberStatus
 
 // alarms holds the raised alarms of a cluster by member ID, or the error from listing them.
@@ -102,7 +102,8 @@ func (s *session) addRouteHint() {
 	}
 }
 
-// newClient returns an etcd client that uses only conn, and whose writes are checked by the prober's Guard.
+// newClient returns an etcd client that uses only conn, and that calls p.Guard before each write, to check that this process may
+// still change etcd.
 func (p Prober) newClient(m Member, conn net.Conn) (_ *clientv3.Client, err error) {
 	defer condition.Recover(&err)
 	fence := &fencedConn{Conn: conn}

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 )
 
-// A Guard returns an error if a call that changes etcd may not be sent now, because this process no longer holds the cluster's
-// lease. operation is etcd's name of the call, such as "MemberRemove".
+// A Guard returns an error if a call that changes etcd may not be sent now, because this process no longer holds the lease, the
+// lock that lets only one Quorate process change a cluster. operation is etcd's name of the call, such as "MemberRemove".
 type Guard func(ctx context.Context, operation string) error
 
 // errReadOnly is returned for every call that changes something if the Prober has no Guard.

@@ -15,7 +15,8 @@ import (
 // maxLag is how many log entries a healthy member may not have applied yet.
 const maxLag = 100
 
-// buildReport turns two rounds of probes into a report. It trusts only what a majority of the voters agrees on.
+// buildReport derives the health of each member from two rounds of probes, in each of which every member was asked for its
+// status. It trusts only what a majority of the voters agrees on.
 func buildReport(c Cluster, first, second round, raised alarms) Report {
 	before := findConsensus(first)
 	after := findConsensus(second)

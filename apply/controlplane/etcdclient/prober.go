@@ -41,8 +41,8 @@ type Prober struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// TLS has the client certificate and the trusted CAs; nil means plain text.
 	TLS *tls.Config
-	// Guard is called before every call that changes something, and its error stops the call. A nil Guard refuses all such
-	// calls, so that an observing prober changes nothing by mistake.
+	// Guard is called before every call that changes something, to check that this process may still change the cluster. Its
+	// error stops the call. A nil Guard refuses all such calls, so that an observing prober changes nothing by mistake.
 	Guard Guard
 	// ProbeInterval is the time between the two rounds of probes. 0 means one second, etcd's default election timeout, so that the
 	// second round notices a leader that was lost during the first.

@@ -8,8 +8,8 @@
 // the last launch template version that worked. Each remedy is tried once, or a few times. After that an operator must act.
 //
 // One failing health check is never enough to terminate a control-plane instance; see [HealthCheck]. Whether the termination is
-// safe now is not decided here: apply/controlplane checks the quorum gate first. Actions are recorded on the group as a [Mark],
-// so that the service can continue after a restart.
+// safe now is not decided here: apply/controlplane first checks that etcd keeps its quorum. Actions are recorded in a tag on the
+// group, a [Mark], so that the service can continue after a restart.
 package repair
 
 import (
@@ -45,14 +45,16 @@ const (
 	Terminate Verb = "end"
 	// RecordUnhealthy records on the group when an instance was first seen unhealthy.
 	RecordUnhealthy Verb = "notice"
-	// Halt stops the rollout of the whole cluster. RollBack pins the group to the last launch template version that worked.
+	// Halt stops the rollout of the whole cluster. RollBackGroup sets the group back to the last launch template version that
+	// worked.
 	Halt          Verb = "halt"
 	RollBackGroup Verb = "step back"
 	// RollBackInstances replaces the workers that do not run the version to which their group has rolled back.
 	RollBackInstances Verb = "return"
-	// Restore restores the boot files of the launch template version that a group is pinned to.
+	// Restore rewrites the state store files that a group's instances boot from, to match the launch template version that it
+	// launches.
 	Restore Verb = "restore"
-	// ClearMarks removes the marks from a group that is healthy again.
+	// ClearMarks removes the tags that record rollouts and repairs from a group that is healthy again.
 	ClearMarks Verb = "forget"
 )
 

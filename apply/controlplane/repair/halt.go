@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// haltRollout returns the advice to halt the rollout, because the instance of the new launch template did not become healthy.
+// haltRollout returns the advice to halt (stop) the cluster's rollout, because the instance of the new launch template did not
+// become healthy.
 func (g Group) haltRollout(instance Instance, where string, since time.Time, because string) Advice {
 	reason := condition.Of(condition.RollHalts, "where", where, "limit", g.readyLimit(), "version", instance.Version, "image", formatImageID(instance.Image), "why", because)
 	return Advice{Verb: Halt, Instance: instance.ID, Reason: reason.WithSince(since)}
@@ -23,7 +24,7 @@ func formatImageID(id string) string {
 	return " (image " + id + ")"
 }
 
-// HaltMark returns the mark that records a halt. It is written before anything is rolled back.
+// HaltMark returns the mark, the value of a tag on the group, that records a halt. It is written before anything is rolled back.
 func (g Group) HaltMark(a Advice, image string) Mark {
 	return g.withoutRollback(Mark{At: g.Now, Instance: a.Instance, Version: g.Pinned, LastGoodVersion: g.Marks.RolledFrom.Version, Image: image})
 }
@@ -37,8 +38,9 @@ func (g Group) TerminationMark(instance string) Mark {
 	return Mark{Digest: g.Digest, At: g.Now, Instance: instance, Count: count}
 }
 
-// rollBackIfHalted rolls a halted group back to the last launch template version that worked. It first pins the group, and then
-// terminates the failed instance. An instance that became ready late is kept: it votes, and terminating it would gain nothing.
+// rollBackIfHalted rolls a halted group back to the last launch template version that worked. It first sets (pins) the group to
+// that version, and then terminates the failed instance. An instance that became ready late is kept: it votes, and terminating it
+// would gain nothing.
 func (n Node) rollBackIfHalted() Advice {
 	if !n.Marks.Halt.IsSet() || n.Marks.Halt.LastGoodVersion == "" {
 		return Advice{}
@@ -108,8 +110,8 @@ func (g Group) waitWhileHalted(where, state string) Advice {
 	return Advice{Verb: Wait, Reason: g.withFixForward(reason).WithSince(g.Marks.Halt.At)}
 }
 
-// describeHalt says why the rollout halted. It returns a string, or a [condition.Long] if validation found the cause. The short
-// form has only that cause, to fit into a commit status.
+// describeHalt says why the rollout halted. It returns a string, or a [condition.Long] if the cause is an unhealthy node, pod or
+// check in Kubernetes. The short form has only that cause, to fit into a commit status.
 func (g Group) describeHalt(where string) any {
 	h := g.Marks.Halt
 	summary := fmt.Sprintf("halted: %s did not recover within %s with template version %s%s", where, printable.Duration(g.readyLimit()), h.Version, formatImageID(h.Image))

@@ -48,15 +48,15 @@ func (n Node) waitIfUnobservable() Advice {
 	isObserved := func(c condition.Condition) bool { return !c.IsUnobservable() }
 	saysUnhealthy := func(w HealthCheck) bool { return w.Result == Unhealthy }
 	instance := n.onlyInstance()
-	timerRunning := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Inconclusive // waitForGracePeriod must reset it
+	timerRunning := n.Marks.Unhealthy.Instance == instance.ID && !n.Marks.Unhealthy.Inconclusive // a later rule resets it
 	if timerRunning || slices.ContainsFunc(n.Problems, isObserved) || slices.ContainsFunc(n.HealthChecks, saysUnhealthy) {
 		return Advice{}
 	}
 	return Advice{Verb: Wait, Instance: instance.ID, Reason: condition.Of(condition.ControlPlaneNoAnswer, "why", n.Problems[0])}
 }
 
-// waitIfUnconfirmed keeps waiting after the grace period if the checks do not confirm that the instance is broken. Quorate's own
-// connection to it may be down.
+// waitIfUnconfirmed keeps waiting, even after the instance's time to recover is over, if the checks do not confirm that the
+// instance is broken. Quorate's own connection to it may be down.
 func (n Node) waitIfUnconfirmed() Advice {
 	if IsConfirmedBroken(n.HealthChecks) {
 		return Advice{}

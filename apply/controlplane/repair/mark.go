@@ -10,7 +10,7 @@ import (
 
 // Marks are the records of rollouts and repairs that are stored in a group's tags.
 type Marks struct {
-	// Halt is zero unless the roll of this group halted the cluster.
+	// Halt is zero unless this group's rollout has failed, which stops (halts) all rollouts of the cluster.
 	Halt Mark
 	// RolledFrom records the launch template version that the group used before the rollout in progress. It is removed when the
 	// rollout has succeeded.
@@ -38,7 +38,7 @@ type Mark struct {
 	Image string
 	// Count is how many instances were terminated in a row.
 	Count int
-	// Limit is the ready-within setting at the time when the rollout began.
+	// Limit is how long an instance may take to become ready (quorate.dev/ready-within), as set when the rollout began.
 	Limit time.Duration
 	// Inconclusive is set while it is unknown whether the instance is broken.
 	Inconclusive bool

@@ -13,7 +13,8 @@ type Member struct {
 	Corrupt bool
 }
 
-// reportCorruptMember reports a member with the CORRUPT alarm. There is no grace period, because etcd rejects writes meanwhile.
+// reportCorruptMember reports a member with the CORRUPT alarm. It gives the member no time to recover, because etcd rejects
+// writes meanwhile.
 func (n Node) reportCorruptMember() Advice {
 	for _, member := range n.Unhealthy {
 		if member.Corrupt {
@@ -36,7 +37,7 @@ func (n Node) reportDamagedMember() Advice {
 }
 
 // damagedMemberAdvice returns the advice to wait for an operator. A new instance would not help, because it would get the same
-// volume. etcd-manager adds the member again if it starts with an empty volume, but only an operator may give up the old one.
+// volume. etcd-manager adds the member again if it starts with an empty volume, but only an operator may discard the old one.
 func (n Node) damagedMemberAdvice(member Member, why string) Advice {
 	instance := n.onlyInstance()
 	reason := condition.Of(condition.MemberDamaged, "member", member.Name, "etcd", member.Etcd, "zone", n.Zone, "why", why, "volume", member.Volume)

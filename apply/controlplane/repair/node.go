@@ -21,7 +21,7 @@ type Group struct {
 	// Digest is the hash of the manifests.
 	Digest string
 	Marks  Marks
-	// RetryID confirms a retry of the halt in Marks.
+	// RetryID is the ID with which a user confirms a retry of the group's halted rollout. A rollout halts when it fails.
 	RetryID string
 	// Desired is the group's desired capacity.
 	Desired int
@@ -31,7 +31,7 @@ type Group struct {
 	Deleting bool
 	// Pinned is the launch template version that the group launches.
 	Pinned string
-	// Launch is checked only when instances are missing.
+	// Launch is the group's latest attempt to launch an instance. It is read only when instances are missing.
 	Launch Launch
 	// RolloutPending is set if a rollout that is not blocked is about to replace the group's instances anyway.
 	RolloutPending bool
@@ -40,7 +40,7 @@ type Group struct {
 
 // Health is the result of validating a group's rollout against nodes, pods and checks. It is zero without access to Kubernetes.
 type Health struct {
-	// Unvalidated is set until the roll has been validated.
+	// Unvalidated is set until the rollout's new nodes have stayed healthy and nothing else has got worse.
 	Unvalidated bool
 	// Overdue describes a problem that began at Since and has outlasted its limit. Instance is the new instance that has it;
 	// empty for a problem of a workload or a check.
@@ -152,7 +152,8 @@ func (n Node) onlyInstance() Instance {
 }
 
 // handleReadyNode handles a node without problems. It reports an existing halt, or halts if validation has failed. Otherwise it
-// removes the marks, unless a rollout still has to replace or validate the instance.
+// removes the marks, the group's tags that record rollouts and repairs, unless a rollout still has to replace or validate the
+// instance.
 func (n Node) handleReadyNode() Advice {
 	if len(n.Problems) > 0 {
 		return Advice{}
@@ -198,7 +199,7 @@ func (n Node) handleMissingInstance() Advice {
 }
 
 // handleLaunchFailure reports why the group cannot launch an instance. It halts the rollout if a new launch template has failed
-// to launch for longer than the limit.
+// to launch for longer than an instance may take to become ready.
 func (g Group) handleLaunchFailure(where string) Advice {
 	explanation, who := ExplainLaunchFailure(g.Launch.Failure, g.Spec)
 	// Launches that failed before the roll began say nothing of the new template.

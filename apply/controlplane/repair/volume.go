@@ -20,8 +20,8 @@ type Volume struct {
 	InstanceState string
 	// ShutdownBegan is when the shutdown of that instance began; zero if AWS does not report it.
 	ShutdownBegan time.Time
-	// InstanceTerminating is set if the group is terminating the holder. That takes as long as its connection draining and
-	// lifecycle hooks need.
+	// InstanceTerminating is set if the group is terminating that instance, the volume's holder. That takes as long as its
+	// connection draining and lifecycle hooks need.
 	InstanceTerminating bool
 	// Attachment is EC2's state of the attachment: attaching, attached, detaching, busy.
 	Attachment string
@@ -45,7 +45,7 @@ func (n Node) freeAttachedVolumes() Advice {
 }
 
 // detachAdvice chooses between detaching, detaching by force and waiting for a volume that the instance needs. It returns no
-// advice before [DetachAfter], or while the group is terminating the holder.
+// advice until the instance has waited for [DetachAfter], or while the group is terminating the holder.
 func (n Node) detachAdvice(v Volume, instance Instance) Advice {
 	since := slices.MaxFunc([]time.Time{instance.Launched, v.ShutdownBegan}, time.Time.Compare)
 	waited := n.Now.Sub(since)

@@ -59,8 +59,8 @@ func (w Workers) NextAction() Advice {
 
 func (w Workers) groupName() string { return w.Ref.String() }
 
-// handleHalt rolls a halted group back to the last launch template version that worked: first the group, then its instances. It
-// stops replacing instances if those of the old version are unhealthy too.
+// handleHalt rolls a group whose rollout has failed (halted) back to the last launch template version that worked: first the
+// group, then its instances. It stops replacing instances if those of the old version are unhealthy too.
 func (w Workers) handleHalt() Advice {
 	h := w.Marks.Halt
 	if !h.IsSet() {
@@ -98,8 +98,9 @@ func (w Workers) checkLaunches() Advice {
 	return w.handleLaunchFailure(w.groupName())
 }
 
-// checkCanary watches the rollout of a new launch template. It halts if validation fails, or if no new instance becomes ready in
-// time. It removes the marks when the rollout is complete.
+// checkCanary watches the rollout of a new launch template. It halts the rollout if a node, pod or check stays unhealthy for too
+// long, or if no new instance becomes ready in time. When the rollout is complete it removes the marks, the group's tags that
+// record rollouts and repairs.
 func (w Workers) checkCanary() Advice {
 	if !w.isTemplateUnproven() {
 		return Advice{}
@@ -125,19 +126,19 @@ func (w Workers) checkCanary() Advice {
 	return Advice{Verb: noAction}
 }
 
-// isComplete reports whether the rollout is validated and all old instances are gone or left to their owner. The rollback
-// version is kept until then, because a problem can show on any node, not only on the first.
+// isComplete reports whether the rollout has proven healthy, and all old instances are gone or are left for the user to
+// terminate. The rollback version is kept until then, because a problem can show on any node, not only on the first.
 func (w Workers) isComplete() bool {
 	old := func(m Worker) bool { return !m.New && !m.Leaving }
 	return !w.Health.Unvalidated && (w.KeepsOldInstances || !slices.ContainsFunc(w.Instances, old))
 }
 
-// hasReadyNewInstance reports whether an instance of the pinned launch template version is ready.
+// hasReadyNewInstance reports whether an instance of the group's current launch template version is ready.
 func (w Workers) hasReadyNewInstance() bool {
 	return slices.ContainsFunc(w.activeInstances(), func(m Worker) bool { return m.New && m.Ready })
 }
 
-// activeInstances returns the instances that are neither detached nor leaving.
+// activeInstances returns the instances that are neither detached nor terminating.
 func (w Workers) activeInstances() []Worker {
 	return slices.DeleteFunc(slices.Clone(w.Instances), func(m Worker) bool { return m.Detached || m.Leaving })
 }
@@ -157,8 +158,8 @@ func (w Workers) handleHealthyGroup() Advice {
 
 func (w Workers) skipIfControlPlaneDown() Advice { return noActionIf(!w.ControlPlaneHealthy) }
 
-// establishedAgeFactor times the ready limit is the age from which an instance has probably joined at some time. It may then
-// have pods that cannot be drained.
+// establishedAgeFactor times the time limit for becoming ready is the age from which an instance has probably joined at some
+// time. It may then have pods that cannot be drained.
 const establishedAgeFactor = 4
 
 // IsOverdue reports whether an instance has failed to join in time, so that it is terminated if the health checks confirm that it
@@ -175,9 +176,9 @@ func (w Workers) exceedsTerminationLimit(m Worker) bool {
 	return w.Marks.Terminated.Count >= maxConsecutiveTerminations && w.Marks.Terminated.Instance != m.ID
 }
 
-// terminateUnjoined advises terminating the oldest instance that never joined and is confirmed to be broken. It does so only
-// while no other instance is booting. After maxConsecutiveTerminations it waits for an operator: more instances do not fix a
-// problem that keeps every new one from joining.
+// terminateUnjoined advises terminating the oldest instance that never joined the cluster, fails at least two health checks, and
+// succeeds in none. It does so only while no other instance is booting. After maxConsecutiveTerminations it waits for an
+// operator: more instances do not fix a problem that keeps every new one from joining.
 func (w Workers) terminateUnjoined() Advice {
 	var late []Worker
 	fallback := Advice{Verb: noAction}

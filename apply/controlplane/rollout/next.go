@@ -12,7 +12,8 @@ import (
 type Replacement struct {
 	// ID is the instance ID. It is empty if no instance has to be replaced, and only the group's settings are updated.
 	ID, Zone string
-	// GateOpen is set if the quorum gate allows the instance's removal. Otherwise GateReason is the reason.
+	// GateOpen is set if the quorum gate allows the instance's removal: all other nodes are ready, and etcd keeps its quorum
+	// without it. Otherwise GateReason is the reason.
 	GateOpen   bool
 	GateReason condition.Condition
 	// OtherNodeFault describes a fault of another control-plane node; empty if there is none. Being out of service for a
@@ -100,9 +101,9 @@ type Verb string
 const (
 	// TakeBackup takes a snapshot of the etcd clusters that lack one.
 	TakeBackup Verb = "snapshot"
-	// UpdateGroup writes the settings of the group, and pins it to the template that is wanted.
+	// UpdateGroup writes the settings of the group, and sets it to the desired launch template version.
 	UpdateGroup Verb = "settle"
-	// MarkLeaving tags the instance as leaving. From then on its zone counts as in progress, also for other processes.
+	// MarkLeaving tags the instance as leaving. From then on no process takes a node in another zone out of service.
 	MarkLeaving Verb = "begin"
 	// Deregister takes the instance out of its load balancers.
 	Deregister Verb = "deregister"
@@ -208,7 +209,8 @@ func (r Replacement) nextToTerminate() Move {
 	return Move{Verb: Terminate}
 }
 
-// LeaderStuck reports that a rollout gives up on the instance, because etcd leadership cannot be moved off it.
+// LeaderStuck reports that a rollout leaves the instance in service, because all attempts to move etcd leadership off it have
+// failed.
 func (r Replacement) LeaderStuck() bool {
 	return r.ID != "" && r.Transfer.Failure.Code != "" && !r.Repair
 }

@@ -1,6 +1,6 @@
 // Package maintenance compacts and defragments etcd.
 //
-// It runs after repairs and before the plan. The rules are in apply/controlplane, beside the quorum gate that they use.
+// It runs after repairs and before the plan. The rules are in apply/controlplane, beside the quorum check that they use.
 package maintenance
 
 import (

@@ -32,10 +32,10 @@ func (o Operation) Handles(c diff.Change) bool { return c.Member != nil }
 // RunStep gives the etcd members of one control-plane node new, empty volumes (ADR 46). The step of the node's first
 // volume does that for all of them:
 //
-//  1. The node is taken out of service, once the quorum gate allows it.
+//  1. The node is taken out of service, once etcd keeps its quorum without it.
 //  2. Its group is set to zero, and its instance is terminated.
-//  3. The volumes are retired. Before this point, reverting the commit restores the old members.
-//  4. New volumes are created, and the group, or its successor, launches an instance.
+//  3. The volumes are retired (retagged, so that etcd-manager ignores them). Until then, a revert restores the old members.
+//  4. New volumes are created, and the group, or the one that replaces it, launches an instance.
 //
 // After a crash before stage 3, the next plan has the same step. After stage 3, it has the remaining creations and changes.
 func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome) error {
@@ -68,8 +68,8 @@ func (o Operation) RunStep(ctx context.Context, s order.Step, out *step.Outcome)
 }
 
 // checkRunningEtcdManagers returns an error if another control-plane node runs an etcd-manager that is too old for a member
-// replacement. The plan cannot check this: a node that has not been rolled yet runs an older version than its group's current
-// boot files name.
+// replacement. The plan cannot check this: a node that has not been rolled yet runs an older version than the one that its
+// group's files in the state store now name.
 func (o Operation) checkRunningEtcdManagers(ctx context.Context, leaving topology.Ref) error {
 	for _, group := range topology.ControlPlaneGroups(o.Have) {
 		for _, m := range topology.ActiveInstances(group.Ref(), o.Instances) {
@@ -168,8 +168,8 @@ func (o Operation) startGroup(ctx context.Context, group topology.AutoScalingGro
 	return o.Resources.Groups.SetMinSize(o.withStalePermits(ctx, ""), group, 1, subnetIDs)
 }
 
-// withStalePermits returns a context that issues a permit only if etcd has a majority without the instance, whose members were
-// replaced. instance is empty for a call on its group.
+// withStalePermits returns a context that authorizes AWS calls to terminate an instance whose etcd members were replaced, but
+// only while etcd has a majority without it. instance is empty for a call on its group, which needs no such check.
 func (o Operation) withStalePermits(ctx context.Context, instance string) context.Context {
 	return disruption.WithPermits(ctx, func(ctx context.Context) (*disruption.Permit, error) {
 		return o.ControlPlane.PermitStaleTermination(ctx, instance)

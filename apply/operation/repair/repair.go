@@ -22,7 +22,8 @@ import (
 // Operation repairs nodes, and rolls back halted groups.
 type Operation struct{ *scope.Scope }
 
-// Run observes the cluster's health, which later operations also use, and performs the repairs that are due.
+// Run observes the cluster's health, which later operations also use, removes obsolete halt tags, restores the files that
+// instances boot from, and performs the repairs that are due.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	o.ObserveHealth(ctx)
 	report.Repairs = append(o.PrepareGroups(ctx), o.repairGroups(ctx)...)
@@ -99,7 +100,7 @@ func (o Operation) DecideWorkerRepairs(ctx context.Context, controlPlaneReady bo
 }
 
 // gatherGroupFacts collects the facts for the repair decision about a worker group. It uses the observation that the plan was
-// made from, and reads the group from AWS only if something is wrong or the group has marks.
+// made from, and reads the group from AWS only if something is wrong or the group has tags that record a rollout or a repair.
 func (o Operation) gatherGroupFacts(ctx context.Context, have topology.Resource, group topology.AutoScalingGroup, nodes map[string]kube.Node, controlPlaneReady bool) (repair.Workers, error) {
 	pinned, _ := have.(topology.AutoScalingGroup)
 	limit := o.Rolling[group.Ref()].RecoveryLimit()

@@ -15,9 +15,10 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// planFence decides which instances and volumes must be replaced after the restore, and saves them; see
-// [restore.Membership.Fence]. It runs once etcd-manager has deleted all commands, which it does after copying the last key. It
-// records IDs, so that a replacement is never mistaken for its predecessor.
+// planFence decides which instances and volumes must be replaced after the restore, and saves that list, the fence. It has the
+// nodes whose etcd-manager could run the restore again, and the nodes and volumes of members that did not join. It runs once
+// etcd-manager has deleted all restore commands, which it does after copying the last key. It records IDs, so that a replacement
+// is never mistaken for its predecessor.
 func (s *restorer) planFence(ctx context.Context) error {
 	status, err := s.awaitQuorum(ctx)
 	if err != nil {
@@ -58,8 +59,8 @@ func (s *restorer) planFence(ctx context.Context) error {
 	return s.SaveRestore(ctx, s.Restore)
 }
 
-// enforceFence retires the fenced volumes and terminates the fenced instances. It returns nil once none of them runs. Their
-// groups launch replacements, which find no restore command.
+// enforceFence retags the volumes in the fence so that etcd-manager ignores them, and terminates the instances in it. It returns
+// nil once none of them runs. Their groups launch replacements, which find no restore command.
 func (s *restorer) enforceFence(ctx context.Context) error {
 	for _, v := range topology.EtcdVolumes(s.Have) { // volumes first, or a replacement instance would attach them
 		if id := s.Fence.Volumes[v.Ref()]; id != "" && id == s.Bindings[v.Ref()] {

@@ -1,8 +1,8 @@
 // Package restore restores etcd from a backup.
 //
 // It continues the recorded restore; see apply/restore and ADRs 44 and 51. Nothing is validated, repaired or drained
-// meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the only safe point is its
-// end.
+// meanwhile, because there is no Kubernetes API. A pause does not stop a restore that has started: the cluster works again only
+// when it ends.
 package restore
 
 import (
@@ -36,8 +36,8 @@ const (
 	// restoreOverdue is how long a phase may take before an operator is asked to step in. The documented manual restore took
 	// 13 minutes.
 	restoreOverdue = 30 * time.Minute
-	// maxQueueTime is how long a restore may stay queued. It is longer than a lease and a drift interval. After that, the
-	// operator probably no longer expects the restore.
+	// maxQueueTime is how long a restore may stay queued. That is long enough for another process's lock on the cluster to
+	// expire, and for the next periodic reconcile to begin. After that, the operator probably no longer expects the restore.
 	maxQueueTime = 15 * time.Minute
 )
 
@@ -52,7 +52,8 @@ type restorer struct {
 	recovered *controlplane.Status
 }
 
-// Run advances the restore that is in progress. It is exclusive in that case, and otherwise does nothing.
+// Run advances the restore that is in progress. It then returns true, so that no other operation runs. Without such a restore it
+// does nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.Restore.InProgress() {
 		return false
@@ -84,8 +85,8 @@ func (s *restorer) withPermits(ctx context.Context) context.Context {
 	return s.WithPermits(ctx, disruption.Restore, disruption.Finish)
 }
 
-// stopControlPlane runs the phase [restore.Stopping]. It terminates the control plane, retires the etcd volumes, and writes
-// the restore commands for etcd-manager.
+// stopControlPlane runs the phase [restore.Stopping]. It terminates the control plane, retires the etcd volumes (retags them, so
+// that etcd-manager ignores them), and writes the restore commands for etcd-manager.
 func (s *restorer) stopControlPlane(ctx context.Context, _ *step.Outcome) error {
 	ctx = s.withPermits(ctx)
 	if err := s.startIfQueued(ctx); err != nil {
@@ -138,8 +139,8 @@ func (s *restorer) startIfQueued(ctx context.Context) error {
 	return s.SaveRestore(ctx, s.Restore)
 }
 
-// findReasonToCancel returns why a queued restore must not start, or "" if it may. It checks the confirmation again, right
-// before the first instance is terminated.
+// findReasonToCancel returns why a queued restore must not start, or "" if it may. It checks again that the operator's
+// confirmation still applies, right before the first instance is terminated.
 func (s *restorer) findReasonToCancel(ctx context.Context) (string, error) {
 	action, issuedAt, _ := restore.ParseID(s.Confirmation)
 	if s.Now().Sub(s.Started) > maxQueueTime || s.Now().Sub(issuedAt) > restore.ConfirmationTTL {

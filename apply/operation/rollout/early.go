@@ -16,8 +16,8 @@ import (
 )
 
 // RunEarly applies the part of a group's change that removes no capacity, without waiting for earlier groups. It raises the
-// size, attaches load balancers, and pins an empty group to its new launch template. ready is true if the steps that prepare
-// the group's network, template and files are done. complete is true if nothing of the change is left.
+// size, attaches load balancers, and sets (pins) an empty group to its new launch template version. ready is true if the steps
+// that prepare the group's network, template and files are done. complete is true if nothing of the change is left.
 func (o *Operation) RunEarly(ctx context.Context, s order.Step, ready bool, out *step.Outcome) (complete bool, err error) {
 	if !o.AppliesPlan() {
 		return false, nil
@@ -92,7 +92,7 @@ func (o *Operation) pinEarly(ctx context.Context, c diff.Change, group topology.
 }
 
 // withNonDisruptiveSettings returns next with the desired settings that replace no instance. They are applied early because
-// the group's step may never run while a rollout is halted.
+// the group's step may never run while a failed rollout blocks all others.
 func withNonDisruptiveSettings(next, want topology.AutoScalingGroup, c diff.Change) topology.AutoScalingGroup {
 	next.Min = want.Min
 	next.Metrics = want.Metrics
@@ -133,8 +133,8 @@ func (o *Operation) canUpdateEmptyGroup(ctx context.Context, c diff.Change) (boo
 	return launch.Failure != "", err
 }
 
-// isEmpty reports whether no instance of the group is running or starting. It makes no API call if the plan's observation has
-// one.
+// isEmpty reports whether no instance of the group is running or starting. It makes no API call if the group had such an instance
+// when the plan was made.
 func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup) (bool, error) {
 	if len(topology.ActiveInstances(group.Ref(), o.Instances)) > 0 {
 		return false, nil
@@ -152,8 +152,8 @@ func (o *Operation) isEmpty(ctx context.Context, group topology.AutoScalingGroup
 	return true, nil
 }
 
-// permitIfEmpty issues a permit if the group still has no live instance. It is needed because Auto Scaling may still list dead
-// instances, so that the group does not appear empty there.
+// permitIfEmpty authorizes one AWS call that could remove capacity, if the group still has no live instance. It is needed because
+// Auto Scaling may still list dead instances, so that the group does not appear empty there.
 func (o *Operation) permitIfEmpty(ctx context.Context, group topology.AutoScalingGroup) (*disruption.Permit, error) {
 	observedAt := time.Now()
 	empty, err := o.isEmpty(ctx, group)

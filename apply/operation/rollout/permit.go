@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withStepPermits returns a context with the permit issuer that is responsible for the change. A step without an issuer cannot
-// make a disruptive call. Terminating an instance always needs a separate permit, from the code that chose the instance.
+// withStepPermits returns a context that issues permits, the authorizations for AWS calls that can remove capacity, after the
+// safety check that suits the change. Steps of other kinds get none. Terminating an instance always needs a separate permit, from
+// the code that chose the instance.
 func (o *Operation) withStepPermits(ctx context.Context, c diff.Change) context.Context {
 	group, onGroup := o.groupChangedBy(c)
 	switch {
@@ -79,8 +80,8 @@ func describeChange(c diff.Change) string {
 }
 
 // checkEtcdChange blocks changes to the state store and the etcd volumes while the control plane cannot take new members or a
-// new version, or while an irreversible step is not confirmed. Once those changes are written, the commit can no longer be
-// reverted.
+// new version, or while the commit of an upgrade that cannot be undone is not known to be the newest. Once those changes are
+// written, the commit can no longer be reverted.
 func (o *Operation) checkEtcdChange(ctx context.Context, c diff.Change) error {
 	mayAffectEtcd := c.Ref.Kind == topology.KindStoreFile || c.Ref.Kind == topology.KindVolume
 	if !mayAffectEtcd || !o.HasControlPlane() {
@@ -99,7 +100,7 @@ func (o *Operation) checkEtcdChange(ctx context.Context, c diff.Change) error {
 }
 
 // checkVersionChange returns a [*condition.WaitError] if the plan upgrades a control plane that has several empty groups. The
-// quorum gate would stay closed for each of them until the others have an instance.
+// quorum check would block the upgrade of each of them until the others have an instance.
 func (o *Operation) checkVersionChange() error {
 	var empty []string
 	upgrades := slices.ContainsFunc(o.Plan.Changes, disruption.ChangesEtcdVersion)

@@ -15,7 +15,8 @@ import (
 )
 
 // pendingInstances returns a condition for each control-plane node that is not ready, and each worker group below its minimum
-// size. It first finishes completed control-plane replacements, and returns released nodes to service.
+// size. It first completes the termination hooks of replaced control-plane instances, and returns to service those that are no
+// longer to be replaced.
 func (o *Operation) pendingInstances(ctx context.Context) []condition.Condition {
 	status, err := o.ControlPlane.Status(ctx)
 	if err != nil {
@@ -78,8 +79,8 @@ func (o *Operation) deletedWorkerGroup(c diff.Change) (topology.Ref, bool) {
 	return topology.Ref{}, false
 }
 
-// rolloutStarted reports whether a group has the mark of a rollout or a repair, or a node is being drained. The nodes are
-// checked because a rollout of workers that keeps their template leaves no mark.
+// rolloutStarted reports whether a group has a tag that records a rollout or a repair, or a node is being drained. The nodes are
+// checked because a rollout of workers that keeps their template leaves no tag.
 func (o *Operation) rolloutStarted(ctx context.Context) bool {
 	for _, tags := range o.Marks {
 		if len(repair.ParseMarks(tags).TagKeys) > 0 {

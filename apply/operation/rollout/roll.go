@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// rollGroup advances the rollout of one group. It pins the group to its desired launch template, takes the next actions on its
-// instances, and leaves the rest to later reconciles.
+// rollGroup advances the rollout of one group. It sets the group to its desired launch template version, takes the next actions
+// on its instances, and leaves the rest to later reconciles.
 func (o *Operation) rollGroup(ctx context.Context, s order.Step, out *step.Outcome) error {
 	group, ok := s.Change.Want.(topology.AutoScalingGroup)
 	if !ok {
@@ -79,9 +79,9 @@ func (o *Operation) checkMayPin(c diff.Change) (wait error) {
 	return wait
 }
 
-// checkWorkersMayBeRemoved returns an error while a rollout is halted or the control plane has not recovered. The order of the
-// steps does not ensure this: the plan has no step for the last control-plane node once its old instance is gone, but its
-// replacement may still fail and roll back.
+// checkWorkersMayBeRemoved returns an error while a failed rollout blocks all others, or while the control plane has not
+// recovered. The order of the steps does not ensure this: the plan has no step for the last control-plane node once its old
+// instance is gone, but its replacement may still fail and roll back.
 func (o *Operation) checkWorkersMayBeRemoved(ctx context.Context) error {
 	if err := o.ControlPlane.CheckRolloutAllowed(); err != nil {
 		return err

@@ -1,7 +1,8 @@
 // Package rollout applies the steps of an ordinary plan.
 //
 // It creates, updates and deletes resources, and rolls groups. Changes that only add capacity do not wait for earlier steps
-// (early.go). A call that can remove capacity needs a permit; permit.go chooses the issuer for each step.
+// (early.go). A call that can remove capacity needs a permit, the authorization that a safety check issues; permit.go chooses the
+// check for each step.
 package rollout
 
 import (
@@ -43,7 +44,8 @@ func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive boo
 	paused := o.Paused.Code != "" && o.HasControlPlane()
 	if ctx.Err() == nil && (done || paused) {
 		waits := o.pendingInstances(ctx)
-		// A paused plan that has not started does not wait for instances. Waiting would keep the lease from an operator.
+		// A paused plan that has not started does not wait for instances. Waiting would keep the cluster locked against an
+		// operator.
 		if done || o.rolloutStarted(ctx) {
 			report.NotReady = waits
 		}
@@ -110,8 +112,8 @@ func (o *Operation) checkStepMayBegin(ctx context.Context, c diff.Change) error 
 	return o.checkEtcdChange(ctx, c)
 }
 
-// deleteResource deletes a resource, and drains a worker group first. It checks the pause even for a deletion that needs no
-// permit.
+// deleteResource deletes a resource, and drains a worker group first. It checks the pause even for a deletion that removes no
+// capacity.
 func (o *Operation) deleteResource(ctx context.Context, c diff.Change) error {
 	group, isGroup := c.Have.(topology.AutoScalingGroup)
 	if isGroup && group.Role != topology.ControlPlane {

@@ -1,7 +1,7 @@
 // Package stop scales a cluster to zero, and applies plans while it is stopped.
 //
-// The cluster need not be healthy for that. Starting it needs no code of its own: empty groups are scaled up without the
-// quorum gate.
+// The cluster need not be healthy for that. Starting it needs no code of its own: empty groups are scaled up without a quorum
+// check.
 package stop
 
 import (
@@ -23,7 +23,8 @@ import (
 // Operation runs while a cluster stops, is stopped, or starts.
 type Operation struct {
 	*scope.Scope
-	// admit, snapshot and workers are shared by all steps, so that each check runs once and all steps get the same result.
+	// admit checks that the cluster may stop, snapshot snapshots etcd, and workers drains the workers. All steps share them, so
+	// that each check runs once and all steps get the same result.
 	admit, snapshot func() error
 	workers         *node.Stop
 }
@@ -31,7 +32,8 @@ type Operation struct {
 // Handles reports whether the change scales a group to zero while this operation is running.
 func (o *Operation) Handles(c diff.Change) bool { return o.workers != nil && c.Stops() }
 
-// Run applies the plan if the cluster is stopping or stopped. It is exclusive in that case, and otherwise does nothing.
+// Run applies the plan if the cluster is stopping or stopped. It then returns true, so that no other operation runs. Otherwise it
+// does nothing.
 func (o *Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.IsStopped() && !o.Plan.Stops() {
 		return false
@@ -66,8 +68,8 @@ func (o *Operation) repairControlPlane(ctx context.Context, report *step.Report)
 	}
 }
 
-// checkAllowed returns nil if the cluster may stop now. It validates the manifests again, because this check takes the place
-// of the quorum gate.
+// checkAllowed returns nil if the cluster may stop now. It checks again that the manifests scale the whole control plane to zero
+// and allow downtime, because no quorum check follows.
 func (o *Operation) checkAllowed(ctx context.Context) error {
 	groups := topology.ControlPlaneGroups(o.Want)
 	mustKeepRunning := func(g topology.AutoScalingGroup) bool { return g.Max > 0 || !o.Rolling[g.Ref()].AllowDowntime }

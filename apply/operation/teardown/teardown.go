@@ -25,7 +25,8 @@ type Operation struct{ *scope.Scope }
 // Handles reports true for every change if the plan deletes the cluster and may proceed.
 func (o Operation) Handles(diff.Change) bool { return o.Plan.IsTeardown() && o.AppliesPlan() }
 
-// Run applies a plan that deletes the cluster. It is exclusive in that case, and otherwise does nothing.
+// Run applies a plan that deletes the cluster. It then returns true, so that no other operation runs. For any other plan it does
+// nothing.
 func (o Operation) Run(ctx context.Context, report *step.Report) (exclusive bool) {
 	if !o.Handles(diff.Change{}) {
 		return false
@@ -87,8 +88,8 @@ func isLaunchedByCluster(m topology.Instance) bool {
 	return !m.Group.IsZero() || m.Template != "" || m.NodePool != ""
 }
 
-// kindInstance is the kind of an instance in an outcome. Instances are not resources of the topology, so they have no kind
-// there.
+// kindInstance is the kind of an instance in an outcome. Plans have no changes for single instances, so package topology defines
+// no kind for them.
 const kindInstance topology.Kind = "instance"
 
 // terminateOrphanedInstances terminates the cluster's instances that are in no group, and so would outlive the deletion. It

@@ -265,7 +265,7 @@ func (p *Promotion) replayRuleChanges(ctx context.Context, b baseline, head gitr
 }
 
 // tryRuleChange returns next if b allows the change of rules, and b otherwise. For each affected cluster, the change must meet
-// the requirements of every risk class. The only possible error is [errApprovalsUnknown].
+// the requirements that b has for every kind of change, however risky. The only possible error is [errApprovalsUnknown].
 func (p *Promotion) tryRuleChange(ctx context.Context, b, next baseline, head gitrepo.Commit, touches func(string) bool) (baseline, error) {
 	affected := b.affectedClusters(next)
 	if len(affected) == 0 {

@@ -9,7 +9,8 @@ import (
 // cacheTTL is how long a response is cached, and thus how long a withdrawn approval may still count.
 const cacheTTL = time.Minute
 
-// A cache keeps responses from the Git host for [cacheTTL], because a rollout checks the rules every few seconds.
+// A cache keeps responses from the Git host for [cacheTTL], because the service checks the approvals every few seconds while it
+// applies a change.
 type cache[T any] struct {
 	mu      sync.Mutex
 	entries map[string]cacheEntry[T]

@@ -8,10 +8,10 @@ import (
 	"github.com/quorate/quorate/sync/approval/rules"
 )
 
-// HealthChecks returns the health checks and the bake time of the cluster whose manifest is at path. It merges the rules at the
-// head with two earlier versions:
+// HealthChecks returns the health checks of the cluster whose manifest is at path, and how long it must stay healthy after its
+// first node is replaced. It merges the rules at the head with two earlier versions:
 //
-//   - the baseline, until it allows the change of rules;
+//   - the last approved rules, until they allow the commits that changed them;
 //   - the rules from before the cluster's current change, until that change has succeeded.
 //
 // It returns an error if the rules are invalid or Git cannot be read.

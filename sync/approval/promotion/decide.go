@@ -18,7 +18,8 @@ type Request struct {
 	Cluster string
 	Digest  string // the digest of the planned manifests
 	Commit  string
-	// Risk is the highest risk in the plan. Risks lists the risks of all its changes.
+	// Risk is the most dangerous class of effect in the plan, such as rolling or destructive. Risks lists the risks of all its
+	// changes.
 	Risk  diff.Risk
 	Risks []diff.Risk
 	// DestroyCount is how many resources the plan deletes or replaces, and Resources is how many the cluster has.
@@ -155,8 +156,8 @@ func (p *Promotion) describeOtherClusters(except string) []rules.OtherCluster {
 	return others
 }
 
-// DecideOrder checks whether the environments that precede the manifest at path have applied the head, and have been healthy with
-// it for the soak time.
+// DecideOrder checks whether the clusters that quorate.yaml orders before the manifest at path have applied the head, and have
+// been healthy with it for the configured time.
 func (p *Promotion) DecideOrder(path string) rules.Verdict {
 	p.mu.Lock()
 	defer p.mu.Unlock()

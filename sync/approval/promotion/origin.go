@@ -79,9 +79,9 @@ func (c Cluster) filesSince(applied progress) func(path string) bool {
 	return func(path string) bool { return c.HasFile(path) || before.HasFile(path) }
 }
 
-// contains reports whether path is inside the cluster's unit.
+// contains reports whether path is inside the folder, or is the file, of the cluster's manifests.
 func (c Cluster) contains(path string) bool {
-	if c.Unit == "" || c.Unit == "." { // the unit is the whole repository
+	if c.Unit == "" || c.Unit == "." { // the cluster's folder is the repository root
 		return true
 	}
 	return path == c.Path || path == c.Unit || strings.HasPrefix(path, c.Unit+"/")

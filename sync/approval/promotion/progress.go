@@ -22,7 +22,8 @@ type progress struct {
 	Files string `json:"filesHash,omitempty"`
 	// Allowed is the last commit that the rules allowed the cluster to start applying.
 	Allowed string `json:"allowedCommit,omitempty"`
-	// Healthy is when the cluster's soak time began.
+	// Healthy is when the cluster became healthy with its applied manifests. It starts the soak, the time that later environments
+	// must wait before they get the change.
 	Healthy time.Time `json:"healthySince,omitzero"`
 	// UnhealthyReason explains why the cluster is unhealthy. UnhealthySince is when it became unhealthy.
 	UnhealthyReason string    `json:"unhealthyReason,omitempty"`

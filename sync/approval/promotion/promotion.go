@@ -31,11 +31,12 @@ type Config struct {
 	Log   *slog.Logger
 }
 
-// A Promotion applies the rules to all clusters of one repository. It is safe for concurrent use.
+// A Promotion applies the approval rules in quorate.yaml to all clusters of one repository. It is safe for concurrent use.
 type Promotion struct {
 	cfg     Config
 	origins *originResolver
-	// exchangeMu serializes the exchanges of reports with other shards. It is taken before mu.
+	// exchangeMu serializes the exchanges of progress reports with other shards, the services that manage other folders of the
+	// repository. It is taken before mu.
 	exchangeMu sync.Mutex
 
 	mu       sync.Mutex
@@ -58,7 +59,7 @@ type Cluster struct {
 	Name string
 	// Unit is the folder or single file that holds the cluster's manifests. Path is the file with its Cluster document.
 	Unit, Path string
-	// Inputs are the files that the manifests are generated from; see [gitrepo.Unit.Inputs]. Changing one changes the cluster.
+	// Inputs are the files that the manifests are generated from, such as templates and values. Changing one changes the cluster.
 	Inputs []string
 	// Files is the hash of the files in Unit.
 	Files string
@@ -130,9 +131,9 @@ func (p *Promotion) unblockAllExcept(except string) []string {
 	return names
 }
 
-// setProgress updates a cluster's progress and saves the state if it changed. An update that only advances the commit, with the
-// cluster's files unchanged, is not saved until the next real change: the commits in between have nothing to approve. The caller
-// holds p.mu.
+// setProgress records how far a cluster has got with applying its manifests, and saves the state if it changed. An update that
+// only advances the commit, with the cluster's files unchanged, is not saved until the next real change: the commits in between
+// have nothing to approve. The caller holds p.mu.
 func (p *Promotion) setProgress(cluster string, updated progress) {
 	before := p.state.Progress[cluster]
 	p.state.Progress[cluster] = updated

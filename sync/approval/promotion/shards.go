@@ -17,7 +17,8 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// ShardsRef is the Git notes ref on which each shard of a repository publishes its report. See docs/adr/0049-shards.md.
+// ShardsRef is the Git notes ref on which each [Shard] of a repository publishes a report of how far its clusters have got. See
+// docs/adr/0049-shards.md.
 const ShardsRef = "refs/notes/quorate-shards"
 
 const reportsFolder = "shards"
@@ -33,12 +34,12 @@ type Shard struct {
 	Name string
 	// Heartbeat is how often the report is rewritten even if nothing has changed.
 	Heartbeat time.Duration
-	// Write is [gitrepo.Repo.WriteNotes] for [ShardsRef].
+	// Write applies a change to the notes of [ShardsRef] and pushes it. If another shard pushed first, it calls the change again.
 	Write func(context.Context, func(*gitrepo.Notes) error) error
 }
 
-// IsNamed reports whether the operator set --shard. An undeclared shard publishes a report only while the repository has rules
-// and has clusters outside the shard's folder.
+// IsNamed reports whether the operator set --shard. An unnamed shard publishes a report only while the repository has rules and
+// has clusters outside the shard's folder.
 func (s *Shard) IsNamed() bool { return s.Name != "" }
 
 // Contains reports whether a path of the repository is in the shard's folder.
@@ -245,8 +246,8 @@ func (p *Promotion) isOutdatedCopy(own, reported progress) bool {
 	return own.Applied != reported.Applied
 }
 
-// adoptBaseline gives a new shard the baseline from the newest report. It then starts from rules that were approved, not from the
-// rules at the head. The caller holds p.mu.
+// adoptBaseline gives a new shard the last approved version of the rules, from the newest report. It then does not start from the
+// rules at the head, which may be unapproved. The caller holds p.mu.
 func (p *Promotion) adoptBaseline() {
 	if n := len(p.shards.reports); n > 0 && p.state.Baseline.Commit == "" {
 		p.state.Baseline = p.shards.reports[n-1].Baseline
@@ -262,8 +263,9 @@ func (p *Promotion) clearStaleHealth(c Cluster, o *rules.OtherCluster) {
 	}
 }
 
-// admitAmongShards is [Promotion.admit] with concurrency limits that apply across shards. If a limit may apply, the cluster
-// claims its slot by pushing this shard's report. The push succeeds only if no report has changed since the verdict was made.
+// admitAmongShards evaluates the rules, and marks the cluster as changing if they allow it. It enforces the limits on concurrent
+// changes across all shards. If a limit may apply, the cluster claims its slot by pushing this shard's report. The push succeeds
+// only if no report has changed since the verdict was made.
 func (p *Promotion) admitAmongShards(ctx context.Context, q rules.Request, digest, commit string, earlier ...decideFunc) rules.Verdict {
 	p.mu.Lock()
 	before := p.state.Progress[q.Cluster]

@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/condition"
 )
 
-// CheckWindow returns the zero condition if the windows and freezes allow maintenance of the cluster whose manifest is at path.
-// Otherwise the condition's Until is when to check again. The baseline's windows and freezes apply too, until the baseline allows
-// the change of rules.
+// CheckWindow returns the zero condition if the time windows and no-change periods in quorate.yaml allow maintenance of the
+// cluster whose manifest is at path. Otherwise the condition's Until is when to check again. While a change to the rules is not
+// approved yet, the last approved rules apply too.
 func (p *Promotion) CheckWindow(cluster, path string, now time.Time) condition.Condition {
 	p.mu.Lock()
 	book := p.book

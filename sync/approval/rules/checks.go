@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// HealthChecks are an environment's extra health requirements during a rollout and a soak. Nodes and system pods are always
-// checked.
+// HealthChecks are an environment's extra health requirements while a cluster applies a change, and afterwards while later
+// environments wait for it to stay healthy. Nodes and system pods are always checked.
 type HealthChecks struct {
 	// Bake is how long everything must stay healthy after the first node has been replaced.
 	Bake   time.Duration

@@ -16,13 +16,14 @@ type Request struct {
 	Cluster string
 	// Path is the path of the cluster's manifest.
 	Path string
-	// Risk is the highest risk in the change. Risks lists the risks of all its parts, and each needs its own approvals.
+	// Risk is the most dangerous class of effect in the change, such as rolling or destructive. Risks lists the risks of all its
+	// parts, and each needs its own approvals.
 	Risk  diff.Risk
 	Risks []diff.Risk
 	// PartlyApplied is true if part of the change has already been applied.
 	PartlyApplied bool
-	// RiskInProgress is the risk of the change that is already in progress on the cluster: this change, or one that it supersedes. A
-	// cluster with a change in progress already has a slot under the concurrency limits.
+	// RiskInProgress is the risk of the change that is already in progress on the cluster: this change, or one that it
+	// supersedes. A cluster with a change in progress already counts against the limits on concurrent changes.
 	RiskInProgress diff.Risk
 	// Author wrote the change. Approvals are the reviewers who approved exactly this commit.
 	Author    string
@@ -31,7 +32,8 @@ type Request struct {
 	Owners []string
 	// ApprovalsUnknown explains why Approvals may be incomplete. It is zero if Approvals is complete.
 	ApprovalsUnknown condition.Condition
-	// Override is the reason in the [OverrideTrailer], or empty without one. OverriddenBy is the user who wrote it.
+	// Override is the reason in the commit's Quorate-Override trailer, which asks to bypass rules, or empty without one.
+	// OverriddenBy is the user who wrote it.
 	Override, OverriddenBy string
 	// OverrideVerified is true if the Git host confirms OverriddenBy. The commit alone proves nothing, because it can carry any author
 	// name.
@@ -131,8 +133,9 @@ func (r Rules) EarlierClusters(path string, clusters map[string]string) []string
 	})
 }
 
-// DecideOnPlan checks only the rules that depend on a plan or on other clusters: the destroy limit, the concurrency limits, the
-// order of environments and the health of peers. [Rules.DecideOnRuleChange] cannot check those. It returns the strictest verdict.
+// DecideOnPlan checks only the rules that depend on a plan or on other clusters: the limits on removed resources and on
+// concurrent changes, the order of environments, and the health of the environment's other clusters. [Rules.DecideOnRuleChange]
+// cannot check those. It returns the strictest verdict.
 func (r Rules) DecideOnPlan(q Request) Verdict {
 	e := r.newEvaluation(q)
 	verdicts := []Verdict{e.checkDestroyLimit(), e.checkConcurrency()}
@@ -142,10 +145,11 @@ func (r Rules) DecideOnPlan(q Request) Verdict {
 	return slices.MinFunc(verdicts, func(a, b Verdict) int { return cmp.Compare(a.Answer, b.Answer) })
 }
 
-// DecideOrder checks only whether the earlier environments have the change and have been healthy with it for the soak time.
+// DecideOrder checks only whether the earlier environments have the change and have been healthy with it for the configured time.
 func (r Rules) DecideOrder(q Request) Verdict { return r.newEvaluation(q).checkEnvironmentOrder() }
 
-// DecideOnTime checks only the freezes and windows of the manifest at path.
+// DecideOnTime checks only whether the manifest at path may change at the time now: outside every no-change period, and inside a
+// weekly window if it has any.
 func (r Rules) DecideOnTime(path string, now time.Time) Verdict {
 	e := r.newEvaluation(Request{Now: now, Path: path})
 	if frozen := e.checkFreezes(); frozen.Answer != Proceed {
@@ -165,8 +169,8 @@ func (r Rules) DecideOnRuleChange(q Request) Verdict {
 	return Verdict{Answer: Proceed}
 }
 
-// Decide runs the gates in order and returns the verdict of the first one that blocks the change. A plan that changes nothing is
-// always allowed.
+// Decide checks the rules in a fixed order, from approvals to concurrency limits, and returns the verdict of the first one that
+// blocks the change. A plan that changes nothing is always allowed.
 func (r Rules) Decide(q Request) Verdict {
 	if q.Risk == diff.RiskNothing {
 		return Verdict{Answer: Proceed}

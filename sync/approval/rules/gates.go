@@ -13,7 +13,7 @@ import (
 
 // A gate checks one rule that can block a change.
 type gate struct {
-	// overridable is true if [OverrideTrailer] skips this gate.
+	// overridable is true if a user can skip this gate with the commit message trailer [OverrideTrailer].
 	overridable bool
 	check       func(evaluation) Verdict
 }
@@ -133,7 +133,8 @@ func (a Approval) resolveApprovers(owners []string) []string {
 }
 
 // checkEnvironmentOrder blocks a change until every cluster of the earlier environments has it and has been healthy with it for
-// the soak time. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends last.
+// the configured time, the soak. It reports a soak only if no cluster is behind or unhealthy, and then reports the soak that ends
+// last.
 func (e evaluation) checkEnvironmentOrder() Verdict {
 	soak := proceed
 	for _, name := range e.env.After {
@@ -151,7 +152,7 @@ func (e evaluation) checkEnvironmentOrder() Verdict {
 	return soak
 }
 
-// checkPeerHealth stops a change from spreading within an environment once another cluster there is halted or unhealthy with it.
+// checkPeerHealth stops a change from spreading within an environment once another cluster there is stuck or unhealthy with it.
 // It does not stop a change that has begun on this cluster.
 func (e evaluation) checkPeerHealth() Verdict {
 	if e.PartlyApplied || e.env.Name == "" {
@@ -183,6 +184,7 @@ func reasonSuffix(reason string) string {
 	return ": " + reason
 }
 
+// checkFreezes blocks a change during a period in which the environment allows none.
 func (e evaluation) checkFreezes() Verdict {
 	for _, f := range e.env.Freezes {
 		if f.isActive(e.Now) {
@@ -192,7 +194,8 @@ func (e evaluation) checkFreezes() Verdict {
 	return proceed
 }
 
-// checkWindows blocks a change outside the environment's windows, unless the change has begun and the overrun policy is [Finish].
+// checkWindows blocks a change outside the environment's weekly time windows, unless the change has begun and the environment
+// lets such changes finish.
 func (e evaluation) checkWindows() Verdict {
 	if e.PartlyApplied && e.env.Overrun == Finish {
 		return proceed
@@ -209,7 +212,8 @@ func (e evaluation) checkWindows() Verdict {
 }
 
 // checkConcurrency enforces the limits on how many clusters may change at the same time. A cluster whose change is in progress
-// keeps its slot. It can be blocked only by the quorum limit, and only if its change has newly become quorum-affecting.
+// keeps its slot. It can be blocked only by the quorum limit, which counts changes to etcd members, and only if its change has
+// newly become one.
 func (e evaluation) checkConcurrency() Verdict {
 	if e.RiskInProgress >= diff.RiskQuorum {
 		return proceed

@@ -134,8 +134,8 @@ func applyToSecurityRisk(approvals []Approval) {
 	}
 }
 
-// parseTimeZone returns the environment's time zone. It is required if there are windows or freezes, whose times are ambiguous
-// without it.
+// parseTimeZone returns the environment's time zone. It is required if there are weekly windows or freezes (periods without
+// changes), whose times are ambiguous without it.
 func (r *reader) parseTimeZone(at string, e environmentDocument) *time.Location {
 	if e.TimeZone == "" && len(e.Windows)+len(e.Freezes) == 0 {
 		return time.UTC
@@ -148,6 +148,7 @@ func (r *reader) parseTimeZone(at string, e environmentDocument) *time.Location 
 	return zone
 }
 
+// parseSoak parses how long the earlier environments must be healthy with a change before this one gets it.
 func (r *reader) parseSoak(at string, e environmentDocument) time.Duration {
 	if e.Soak == "" {
 		return 0
@@ -162,6 +163,7 @@ func (r *reader) parseSoak(at string, e environmentDocument) time.Duration {
 	return d
 }
 
+// parseOverrun parses whether a change stops or finishes when its time window closes. The default is to stop.
 func (r *reader) parseOverrun(at, value string) Overrun {
 	o := Overrun(cmp.Or(value, string(StopAtSafePoint)))
 	if o != StopAtSafePoint && o != Finish {

@@ -13,7 +13,7 @@ import (
 )
 
 // Requirements describes, in sentences, what a change with these risks to the manifest at path needs before it can start:
-// approvals, earlier environments, a window, and the end of any freeze that is active now.
+// approvals, earlier environments, a time window, and the end of any no-change period that is active now.
 func (r Rules) Requirements(path string, risks []diff.Risk, now time.Time) (sentences []string) {
 	e := r.EnvironmentFor(path)
 	for _, a := range e.Approvals {

@@ -18,9 +18,10 @@ type Rules struct {
 	// Environments are in file order. A cluster belongs to the first one whose Paths match its manifest.
 	Environments []Environment
 	// MaxConcurrent limits how many clusters may change at the same time, across all environments. MaxConcurrentQuorum limits how
-	// many of those changes may affect a quorum. Zero means no limit.
+	// many of those changes may stop, add or remove etcd members. Zero means no limit.
 	MaxConcurrent, MaxConcurrentQuorum int
-	// Overriders are the users who may use [OverrideTrailer]. If it is empty, any user who may push can.
+	// Overriders are the users who may bypass rules with the commit message trailer [OverrideTrailer]. If it is empty, any user
+	// who may push can.
 	Overriders []string
 	// StateStore is the default for manifests without configBase. It has the form s3://BUCKET, like kops's --state.
 	StateStore string
@@ -68,7 +69,8 @@ type Environment struct {
 // Overrun says what happens to a change that is in progress when its window closes.
 type Overrun string
 
-// The values of [Overrun]. With either one, a zone that was taken out of service is restored first.
+// The values of [Overrun]. With either one, an availability zone whose control-plane node was taken out of service is restored
+// first.
 const (
 	// StopAtSafePoint starts no further step until the next window.
 	StopAtSafePoint Overrun = "stop"
@@ -78,7 +80,7 @@ const (
 
 // An Approval is a rule that requires reviewers to approve changes with certain risks.
 type Approval struct {
-	// Risks are the risk classes that the rule applies to.
+	// Risks are the kinds of change, such as destructive or quorum-affecting, that the rule applies to.
 	Risks []diff.Risk
 	// Count is how many distinct reviewers must approve. The author does not count.
 	Count int
@@ -89,8 +91,8 @@ type Approval struct {
 // CodeOwners in [Approval.From] stands for the owners that the CODEOWNERS file names for the changed files.
 const CodeOwners = "codeowners"
 
-// OverrideTrailer is the commit message trailer that lets a change bypass windows, freezes and the order of environments. Its
-// value is the reason. It does not bypass approvals, limits or signature checks.
+// OverrideTrailer is the commit message trailer that lets a change bypass time windows, no-change periods and the order of
+// environments. Its value is the reason. It does not bypass approvals, limits or signature checks.
 const OverrideTrailer = "Quorate-Override"
 
 // EnvironmentFor returns the environment of the manifest at path. If none matches, it returns the zero Environment, which has no rules.

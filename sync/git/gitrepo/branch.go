@@ -91,7 +91,7 @@ func (r *Repo) PushBranch(ctx context.Context, name, old string, commit NewCommi
 		fresh := memory.NewStorage()
 		staged := transactional.NewObjectStorage(r.store, fresh)
 		parent := plumbing.NewHash(commit.Parent)
-		tree, err := notesAt(staged, parent) // Notes can edit the tree of any commit
+		tree, err := notesAt(staged, parent) // the tree editor for notes works on any commit
 		if err != nil {
 			return "", err
 		}

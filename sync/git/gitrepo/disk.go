@@ -13,9 +13,10 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/filemode"
 )
 
-// ListLocal is [Repo.Units] for files and folders on disk, committed or not. A file given in paths is read whatever its name
-// and content. The search for skipped files covers the working copy that contains a path. Outside a working copy it covers
-// the given folder, or the files next to the given file. rules are the quorate.yaml files, under their local names.
+// ListLocal returns the manifests in files and folders on disk, committed or not, grouped by cluster. A file given in paths is
+// read whatever its name and content. ListLocal also searches for kops documents that are not read as manifests. That search
+// covers the working copy that contains a path. Outside a working copy it covers the given folder, or the files next to the
+// given file. rules are the quorate.yaml files, with their paths spelled as the user gave them.
 func ListLocal(paths ...string) (listing Listing, rules []File, err error) {
 	args, base, err := resolveArguments(paths)
 	if err != nil {
@@ -75,8 +76,8 @@ type argument struct {
 	inRepository bool
 }
 
-// isRulesFile reports whether e is a quorate.yaml that holds rules. In a working copy it must be at the root, or be the
-// argument itself.
+// isRulesFile reports whether e is the quorate.yaml with the repository's approval and signature rules. In a working copy it
+// must be at the root, or be the argument itself.
 func (a argument) isRulesFile(e entry) bool {
 	if e.name != rulesFile {
 		return false
@@ -148,7 +149,7 @@ func localName(file string, args []argument) string {
 	return filepath.Join(a.given, relative)
 }
 
-// disk is the [source] of the files below a folder.
+// disk reads the files below the folder base from the file system. It implements [source].
 type disk struct {
 	base         string
 	inRepository bool // if set, a nested working copy counts as a submodule
@@ -159,6 +160,8 @@ func (d disk) relativePath(file string) string {
 	return path.Clean("./" + filepath.ToSlash(strings.TrimPrefix(file, d.base)))
 }
 
+// readArgument adds the manifests in a folder or file that the user named to w. A file is marked as explicit, so that it
+// counts as a manifest whatever it contains.
 func (d disk) readArgument(w *walk, a argument) error {
 	e := entry{name: filepath.Base(a.resolved), path: d.relativePath(a.resolved), mode: filemode.Dir, file: a.resolved}
 	if a.isDir {
@@ -175,12 +178,13 @@ func (d disk) readArgument(w *walk, a argument) error {
 	return nil
 }
 
-// find assumes that the path is a folder, and does not check the disk.
+// find returns the entry for a path below the base. It assumes that the path is a folder, and does not check the disk.
 func (d disk) find(dir string) (entry, error) {
 	return entry{name: path.Base(dir), path: dir, mode: filemode.Dir, file: filepath.Join(d.base, filepath.FromSlash(dir))}, nil
 }
 
-// lookup allows ".." only outside a working copy, where there is no repository root to stay below.
+// lookup returns the entry for an untrusted path, without following links. It allows ".." only outside a working copy, where
+// there is no repository root to stay below.
 func (d disk) lookup(entryPath string) (entry, error) {
 	e := entry{path: ".", mode: filemode.Dir, file: d.base}
 	for name := range strings.SplitSeq(entryPath, "/") {

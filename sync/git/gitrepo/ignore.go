@@ -11,7 +11,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/format/gitignore"
 )
 
-// IgnoreFile lists what is not read in its folder and below, in the syntax of .gitignore.
+// IgnoreFile is the name of the file that lists what Quorate does not read as manifests in its folder and below, in the syntax
+// of .gitignore.
 const IgnoreFile = ".quorateignore"
 
 // IgnoreMarker matches the comment that excludes a file from the manifests.
@@ -29,7 +30,7 @@ type ignoreRules struct {
 	hash     plumbing.Hash
 }
 
-// readIgnoreRules returns the rules that apply in dir, including those of its parents. entries is the listing of dir, or nil
+// readIgnoreRules returns the rules that apply in dir, including those of its parents. entries are the contents of dir, or nil
 // if the caller does not have it.
 func (w *walk) readIgnoreRules(dir string, entries []entry) (rules ignoreRules, err error) {
 	if known, ok := w.patterns[dir]; ok {

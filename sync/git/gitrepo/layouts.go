@@ -23,7 +23,8 @@ type generator struct {
 	inputs []string
 }
 
-// maxGenerators bounds the inputs that are compared with every unit; maxKustomizationBytes bounds what is parsed to find them.
+// maxGenerators bounds the generators whose inputs are compared with every cluster's files. maxKustomizationBytes is the size
+// of the largest kustomization that is parsed.
 const (
 	maxGenerators         = 5000
 	maxKustomizationBytes = 64 << 10
@@ -62,8 +63,8 @@ func kustomizeInputs(m manifest) (inputs []string) {
 	return inputs
 }
 
-// refuseGenerated adds an error to each unit with a file that Kustomize or Helm would change. Without its overlays or values,
-// the file does not describe the cluster that its author intends.
+// refuseGenerated adds an error to each unit (the manifest files of one cluster) with a file that Kustomize or Helm would
+// change. Without its overlays or values, the file does not describe the cluster that its author intends.
 func refuseGenerated(units []Unit, generators []generator) {
 	// A key is a file, a folder (its direct children), or a folder with a trailing slash (everything below it).
 	generatorOf := map[string]generator{}

@@ -200,8 +200,9 @@ func (s localReceive) ReceivePack(_ context.Context, req *packp.ReferenceUpdateR
 
 const (
 	lockSuffix = ".lock"
-	// staleLockAge is the age at which a lock file is assumed to be left over from a killed process. git holds a lock only
-	// for one small write. The age is shorter than the time a standby needs to replace a killed leader.
+	// staleLockAge is the age at which a lock file is assumed to be left over from a killed process. git holds a lock only for
+	// one small write. The age is shorter than the time that a standby replica of Quorate needs to take over from a killed
+	// one.
 	staleLockAge = 10 * time.Second
 )
 

@@ -26,8 +26,8 @@ type MainlineCommit struct {
 // A FileChange identifies the content and mode of a file before and after a commit. The values are only good for comparing.
 type FileChange struct{ Before, After string }
 
-// historyCache caches data about commits, which never change. The approval rules ask about the same commits for every
-// cluster.
+// historyCache caches data about commits, which never change. When it checks approvals, the service asks about the same
+// commits for every cluster.
 type historyCache struct {
 	parents  map[plumbing.Hash][]plumbing.Hash
 	mainline map[plumbing.Hash]MainlineCommit
@@ -51,6 +51,8 @@ func (r *Repo) MainlineCommits(older, newer string, touches func(path string) bo
 	})
 }
 
+// findMainlineCommits follows first parents from newer, and collects the commits that change a path accepted by touches. It
+// stops once it has found one and has reached older or an ancestor of older. If older is unknown, it stops at the first match.
 func (r *Repo) findMainlineCommits(older, newer plumbing.Hash, touches func(string) bool) ([]MainlineCommit, error) {
 	ancestors, err := r.ancestorSet(older)
 	if err != nil {
@@ -139,6 +141,7 @@ func (r *Repo) readMainlineCommit(hash plumbing.Hash) (MainlineCommit, error) {
 	return l, nil
 }
 
+// compareWithParent describes a commit, with the files in which it differs from its first parent.
 func (r *Repo) compareWithParent(c *object.Commit) (MainlineCommit, error) {
 	l := MainlineCommit{Hash: c.Hash.String(), Author: sanitizeCommitText(c.Author.Name), When: c.Committer.When}
 	var parentTree plumbing.Hash

@@ -182,6 +182,7 @@ func (m *merger) writeObject(o object.Object) (plumbing.Hash, error) {
 	return hash, cmp.Or(err, writeErr)
 }
 
+// writeEncoded stores an object in the local mirror unless it is already there. It fails after maxMergeObjects calls.
 func (m *merger) writeEncoded(o plumbing.EncodedObject) (plumbing.Hash, error) {
 	if m.written++; m.written > maxMergeObjects {
 		return plumbing.ZeroHash, fmt.Errorf("%w: too many files to merge; rebase the pull request", ErrTooLarge)

@@ -26,8 +26,8 @@ const (
 	maxPacks = 200
 )
 
-// mirrorDir returns the mirror's path: the repository's name, for humans, and a hash of the URL and the followed ref. The ref
-// is included because the mirror remembers its last head.
+// mirrorDir returns the path of the mirror, the local bare clone. Its name is the repository's name, for humans, and a hash of
+// the URL and the followed ref. The ref is included because the mirror remembers its last head.
 func mirrorDir(cfg Config) string {
 	follows := cmp.Or(cfg.Branch, "\x00"+cfg.DescribeRef()) // the NUL byte keeps tags and commits apart from branch names
 	sum := sha256.Sum256([]byte(redactURL(cfg.URL) + "\x00" + follows))

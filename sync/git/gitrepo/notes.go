@@ -21,7 +21,8 @@ const noteAttempts = 8
 // called several times, and returning the text unchanged means that nothing needs to be written.
 type NoteEdit = func(old string) string
 
-// EditNote changes the note of a commit at the remote, on a notes ref such as refs/notes/quorate. See WriteNotes.
+// EditNote changes the note of a commit at the remote, on a notes ref such as refs/notes/quorate. If another writer moves the
+// ref first, edit is called again on the newer note.
 func (r *Repo) EditNote(ctx context.Context, ref, commit string, edit NoteEdit) error {
 	return r.WriteNotes(ctx, ref, func(n *Notes) error { return n.EditNote(commit, edit) })
 }
@@ -53,6 +54,8 @@ func (r *Repo) WriteNotes(ctx context.Context, ref string, change func(*Notes) e
 	}
 }
 
+// writeNotesOnce fetches the notes ref, applies change, and pushes the result as one commit unless nothing changed. It returns
+// errConcurrentUpdate if another writer moved the ref meanwhile.
 func (r *Repo) writeNotesOnce(ctx context.Context, name plumbing.ReferenceName, change func(*Notes) error) error {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()

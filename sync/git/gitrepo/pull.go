@@ -41,7 +41,8 @@ func (r *Repo) Fetch(ctx context.Context, ref string) (string, error) {
 	})
 }
 
-// peekRef records the head for [Repo.Peek] and [Repo.IsSupersededBy], which must not move the tracking ref.
+// peekRef is the local ref into which [Repo.Peek] and [Repo.IsSupersededBy] fetch. They must not move the ref that records the
+// last polled head, or the next poll would miss the change.
 const peekRef = plumbing.ReferenceName("refs/quorate/peeked")
 
 // Peek returns the current commit of the followed ref. Unlike [Repo.Head] it does not count as a poll: the next Head still

@@ -70,8 +70,8 @@ type Repo struct {
 	listed   listingCache
 	history  historyCache
 
-	// lastSummary caches the last result of [Repo.AuthorAndSubject]. Every reconcile asks about the head, and must not wait for mu while
-	// a fetch or a push is running.
+	// lastSummary caches the last result of [Repo.AuthorAndSubject]. Every reconcile asks for the author and subject of the
+	// head commit, and must not wait for mu while a fetch or a push is running.
 	lastSummary atomic.Pointer[commitSummary]
 }
 

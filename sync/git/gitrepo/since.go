@@ -59,6 +59,8 @@ func (r *Repo) IsDescendant(commit, older string) (bool, error) {
 	})
 }
 
+// readHistory returns the commits that are reachable from newer and not from older, oldest first. The result is empty if older
+// is not in the mirror, or if newer does not descend from it.
 func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 	head, err := object.GetCommit(r.store, newer)
 	if err != nil {
@@ -87,6 +89,7 @@ func (r *Repo) readHistory(older, newer plumbing.Hash) (History, error) {
 	return h, err
 }
 
+// readAddition returns a commit's signature, the bytes that it signs, and the files that the commit changes.
 func (r *Repo) readAddition(c *object.Commit) (AddedCommit, error) {
 	a := AddedCommit{Hash: c.Hash.String(), When: c.Committer.When}
 	raw, err := readObject(r.store, plumbing.CommitObject, c.Hash, maxCommitBytes)

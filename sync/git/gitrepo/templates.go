@@ -16,7 +16,8 @@ import (
 	"github.com/quorate/quorate/desired/templates"
 )
 
-// templateData is a parsed [templates.ConfigFile] with the files that it references.
+// templateData is a parsed template config with the files that it references. A template config (quorate-template.yaml) names
+// the templates, values and snippets that kops toolbox template expands into one cluster's manifests.
 type templateData struct {
 	input *templates.Input
 	// paths are the referenced files and folders, whether they exist or not.
@@ -25,7 +26,7 @@ type templateData struct {
 	// digest changes with the name and the content of each file of the input.
 	digest []byte
 	// config is the hash of the config file, and versions has one element for each of paths. Together they decide whether the
-	// next listing can reuse this result. used counts the entries and bytes that were read.
+	// scan of the next commit can reuse this result. used counts the entries and bytes that were read.
 	config   plumbing.Hash
 	versions []version
 	used     usage
@@ -33,7 +34,8 @@ type templateData struct {
 
 func (m manifest) isTemplateConfig() bool { return path.Base(m.path) == templates.ConfigFile }
 
-// Bounds of the input of one cluster. They are per cluster, so that one cluster's references cannot fail the others.
+// Limits on the templates, values and snippets of one cluster. They are per cluster, so that one cluster's references cannot
+// fail the others.
 const (
 	maxInputEntries = 1000
 	maxInputBytes   = 4 << 20
@@ -64,8 +66,8 @@ func (w *walk) readTemplates() error {
 	return nil
 }
 
-// readTemplateData reads the files that one template config references. It reuses the previous listing's result if none
-// changed.
+// readTemplateData reads the files that one template config references. If none has changed since the previous commit that was
+// scanned, it reuses that result.
 func (w *walk) readTemplateData(m manifest) (*templateData, error) {
 	old := w.cache.templated[m.path]
 	sameValidConfig := old != nil && old.config == m.hash && len(old.problems) == 0
@@ -95,7 +97,7 @@ func (w *walk) readTemplateData(m manifest) (*templateData, error) {
 	return t, nil
 }
 
-// findVersions returns the version of each path, or the zero version if the path cannot be found.
+// findVersions returns the hash and mode of each path, or the zero value if the path cannot be found.
 func (w *walk) findVersions(paths []string) (versions []version) {
 	for _, at := range paths {
 		e, _ := w.source.lookup(at)
@@ -213,7 +215,8 @@ func hasLiteralClusterName(data []byte) bool {
 	})
 }
 
-// DependsOn reports whether a change of the file may change a cluster that has these [Unit.Inputs].
+// DependsOn reports whether file is one of inputs or is below one. inputs are the template and ignore files, or their folders,
+// that a cluster depends on.
 func DependsOn(inputs []string, file string) bool {
 	return slices.ContainsFunc(inputs, func(input string) bool { return file == input || isInFolder(file, input) })
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/internal/printable"
 )
 
-// Limits bound what one listing or fetch reads. Any user who can push can push a Git bomb: a few kilobytes of trees that
-// refer to each other can expand to billions of paths.
+// Limits bound what one fetch, or one scan of a commit for manifests, may read. Any user who can push can push a Git bomb: a
+// few kilobytes of trees that refer to each other can expand to billions of paths.
 type Limits struct {
 	FileBytes  int64 // of one manifest file; 1 MiB if zero
 	TotalBytes int64 // of all manifest files together; 64 MiB if zero
@@ -56,7 +56,7 @@ type UnreadablePath struct {
 
 func (r UnreadablePath) String() string { return r.Path + ": " + r.Reason }
 
-// commitTree is the [source] of one commit.
+// commitTree reads the files and folders of one commit from Git objects. It implements [source].
 type commitTree struct {
 	store storer.EncodedObjectStorer
 	root  plumbing.Hash
@@ -68,6 +68,8 @@ func newCommitTree(store storer.EncodedObjectStorer, root plumbing.Hash) commitT
 	return commitTree{store, root, map[plumbing.Hash]map[string]version{}}
 }
 
+// find returns the entry at a path from the repository root, without following links. It fails with ErrPathMissing if there is
+// none.
 func (t commitTree) find(entryPath string) (entry, error) {
 	if entryPath == "." {
 		return entry{path: entryPath, mode: filemode.Dir, hash: t.root}, nil
@@ -93,6 +95,7 @@ func (t commitTree) find(entryPath string) (entry, error) {
 	return e, nil
 }
 
+// lookup is find for an untrusted path: one that starts with ".." is reported as missing.
 func (t commitTree) lookup(entryPath string) (entry, error) {
 	if entryPath == ".." || strings.HasPrefix(entryPath, "../") { // a hostile tree may have an entry of that name
 		return entry{}, ErrPathMissing
@@ -195,7 +198,7 @@ func readObject(store storer.EncodedObjectStorer, kind plumbing.ObjectType, hash
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)
 	}
-	data := make([]byte, o.Size()) // listings keep it, so it has no spare capacity
+	data := make([]byte, o.Size()) // it may stay in a cache, so it has no spare capacity
 	_, err = io.ReadFull(r, data)
 	if err := errors.Join(err, r.Close()); err != nil {
 		return nil, fmt.Errorf("%w: %s %s: %w", ErrCorrupt, kind, hash, err)

@@ -28,9 +28,9 @@ import (
 //   - If every file of a unit contains a Cluster, each file is its own unit, so that a mistake in one does not block the
 //     others.
 //   - kops documents without a Cluster above them also form a unit, so that the author gets an error.
-//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do files that an
-//     [IgnoreFile] lists or that have the [IgnoreMarker].
-//   - A folder with a [templates.ConfigFile] is a cluster's folder. The files that the config names are not manifests.
+//   - Hidden files and folders, and files that do not end in .yaml or .yml, belong to no unit. Nor do files that a
+//     .quorateignore lists or that have the comment "# quorate: ignore".
+//   - A folder with a quorate-template.yaml is a cluster's folder. The files that it names are not manifests.
 type Unit struct {
 	Path string // of the folder, or of the file for a one-file cluster, from the repository root
 	// TreeHash changes if and only if a file of the unit or of its Template was added, removed, renamed or edited.
@@ -39,11 +39,13 @@ type Unit struct {
 	// Refused lists the unit's YAML files that could not be read. A cluster must not be planned from the remaining files: the
 	// plan would delete the instance groups of the missing ones.
 	Refused []UnreadablePath
-	// Template is the input for generated manifests. It is nil if the unit has no [templates.ConfigFile].
+	// Template has the files from which kops toolbox template generates manifests. It is nil if the unit has no
+	// quorate-template.yaml.
 	Template *templates.Input
 	// Problems say why the files are not the whole cluster: a template cannot be read, or another tool generates the manifests.
 	Problems []kopsspec.Problem
-	// Inputs are the files and folders, other than manifests, whose change may change the unit. See [DependsOn].
+	// Inputs are the files and folders, other than manifests, whose change may change the unit: templates, values, snippets
+	// and .quorateignore files.
 	Inputs []string
 }
 
@@ -70,13 +72,13 @@ type Listing struct {
 	LocalName func(path string) string
 }
 
-// maxUnrelated bounds [listingCache.unrelated].
+// maxUnrelated bounds the cache of blobs and trees that are known to contain no kops documents.
 const maxUnrelated = 200_000
 
-// Units lists the cluster manifests of a commit below a folder (or in one file) of the
-// repository; "" is its root. It only reads the mirror, and only what differs from the commit that was listed last.
-// Listings share the data of their files, which must not be modified. Its errors wrap ErrPathMissing,
-// ErrTooLarge or ErrCorrupt; after the last one the next Head repairs the mirror.
+// Units returns the manifest files of a commit, grouped by cluster. dir is the folder, or the one file, to read; "" is the
+// repository root. It only reads the mirror, and only what differs from the commit that was listed last. Listings share the
+// data of their files, which must not be modified. Its errors wrap ErrPathMissing, ErrTooLarge or ErrCorrupt; after the last
+// one the next Head repairs the mirror.
 func (r *Repo) Units(commit, dir string) (Listing, error) {
 	return withMirror(r, fmt.Sprintf("list clusters of commit %.12s", commit), func() (Listing, error) {
 		c, err := object.GetCommit(r.store, plumbing.NewHash(commit))
@@ -90,7 +92,8 @@ func (r *Repo) Units(commit, dir string) (Listing, error) {
 	})
 }
 
-// listTree lists the units below dir. It reuses results from cache, and updates the cache on success.
+// listTree returns the units below dir, and searches the rest of the commit for kops documents that are not read. It reuses
+// results from cache, and updates the cache on success.
 func listTree(tree commitTree, dir string, limits Limits, cache *listingCache) (Listing, error) {
 	w := newWalk(tree, limits)
 	w.cache = *cache
@@ -177,7 +180,8 @@ func splitIntoUnits(dir string, files []manifest) []Unit {
 	return units
 }
 
-// newUnit builds the unit for a set of files, including its hash and its inputs.
+// newUnit builds the unit for a set of files, including its hash and the paths of the template and ignore files that it
+// depends on.
 func newUnit(unitPath string, files []manifest) Unit {
 	slices.SortFunc(files, func(a, b manifest) int { return cmp.Compare(a.path, b.path) })
 	u := Unit{Path: unitPath}

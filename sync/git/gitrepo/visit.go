@@ -7,18 +7,22 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 )
 
-// A visit is the result of a [walk] for one entry of a commit. The next walk reuses it if the entry is unchanged, so a
-// listing reads only what differs from the previous one. A visit is not modified after its walk has ended.
+// A visit is what a walk, a scan of one commit for manifests, found in one file or folder. The next walk reuses it if that
+// entry is unchanged, and so reads only what differs from the previous commit. A visit is not modified after its walk has
+// ended.
 type visit struct {
 	key visitKey
-	// manifests, refused and skipped are the entry's own. Those below it are in children, in the order of the walk.
+	// manifests are the YAML files that were found, refused are other paths that could not be read, and skipped are files that
+	// mention kops but do not count as manifests. All three are the entry's own. Those below it are in children, in the order
+	// of the walk.
 	manifests []manifest
 	refused   []UnreadablePath
 	skipped   []SkippedFile
 	children  []*visit
-	// reading and searching include the children.
+	// reading counts the entries and bytes that were read as manifests, and searching those that were only searched for
+	// misplaced kops documents. Both include the children.
 	reading, searching usage
-	// visited is the entry's value in [walk.visited].
+	// visited is true if the walk marked the entry's path as done, so that it is not read or searched again.
 	visited bool
 	// volatile is true if the result depends on more than the key, so that it cannot be reused.
 	volatile bool
@@ -34,10 +38,10 @@ type visitKey struct {
 	depth   int
 }
 
-// listingCache carries results from one listing of a commit to the next.
+// listingCache carries results from the walk of one commit to the walk of the next.
 type listingCache struct {
 	root *visit
-	// templated is keyed by the path of the template config.
+	// templated has the template files that were read for each quorate-template.yaml, by its path.
 	templated map[string]*templateData
 	// unrelated is the set of blobs and trees in which a search found no kops documents.
 	unrelated map[plumbing.Hash]bool
@@ -55,7 +59,8 @@ func (v *visit) indexChildren() map[string]*visit {
 	return index
 }
 
-// visitOnce calls do, unless the previous walk has the result for the same key.
+// visitOnce calls do to process e, and records what it finds for the next walk. If the previous walk has a reusable result for
+// the same key, that result is added instead.
 func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	if e.hash.IsZero() { // on disk
 		return do()
@@ -87,7 +92,7 @@ func (w *walk) visitOnce(e entry, key visitKey, do func() error) error {
 	v.visited = w.visited[e.path]
 	v.volatile = v.volatile || w.isSearchExhausted()
 	parent.volatile = parent.volatile || v.volatile
-	// Other visits are not kept: [listingCache.unrelated] records an empty result in less memory.
+	// A search that found nothing is not kept as a visit, because the cache's set of unrelated hashes takes less memory.
 	hasResults := len(v.manifests)+len(v.refused)+len(v.skipped)+len(v.children) > 0
 	if hasResults || v.reading != (usage{}) || hasYAMLLikeName(e.name) {
 		parent.children = append(parent.children, v)

@@ -47,7 +47,7 @@ func (e entry) child(name string, mode filemode.FileMode) entry {
 
 func (e entry) isRegular() bool { return e.mode.IsFile() && e.mode != filemode.Symlink }
 
-// manifest is a YAML file of the tree; data is nil if it was refused.
+// manifest is a YAML file of the tree; if it cannot be read, data is nil and refused says why.
 type manifest struct {
 	path    string
 	hash    plumbing.Hash
@@ -56,26 +56,30 @@ type manifest struct {
 	refused string
 	// isExternal marks a submodule or a link to a folder, either of which may contain instance groups.
 	isExternal bool
-	// isExplicit marks a file that the user named on the command line. It joins a unit whatever it contains.
+	// isExplicit marks a file that the user named on the command line. It counts as a cluster's manifest whatever it contains.
 	isExplicit bool
-	// template is set for a template config that was read.
+	// template is set for a quorate-template.yaml. It has the templates, values and snippets that the file names.
 	template *templateData
 }
 
-// rulesFile is the path of the repository's rules. The file is read separately and belongs to no cluster.
+// rulesFile is the path of the file with the repository's approval and signature rules. The file is read separately and
+// belongs to no cluster.
 const rulesFile = "quorate.yaml"
 
-// walk reads the manifests below some paths, and searches all other files for kops documents.
+// A walk is one scan of a source. It reads the manifests below some paths. It also searches all other files for kops
+// documents, so that a misplaced manifest is reported and not taken for a deleted one.
 type walk struct {
 	source      source
 	limits      Limits
 	isRulesFile func(entry) bool
-	// cache comes from the previous listing. It is empty for files on disk, which have no hashes.
+	// cache has the results of the walk of the previous commit. It is empty for files on disk, which have no hashes.
 	cache listingCache
-	// current is the visit in progress. previous holds the children of the same entry in the previous listing, by path.
+	// current collects the results for the file or folder in progress. previous has the previous walk's results for the
+	// children of the same folder, by path.
 	current  *visit
 	previous map[string]*visit
-	// templated becomes the next [listingCache.templated]. blobs lets files with the same content share memory.
+	// templated has the files that each quorate-template.yaml names, by its path, for the next walk to reuse. blobs lets files
+	// with the same content share memory.
 	templated map[string]*templateData
 	blobs     map[plumbing.Hash][]byte
 
@@ -109,7 +113,8 @@ func newWalk(s source, limits Limits) *walk {
 	}
 }
 
-// buildListing reads the template inputs and groups the files that the walk has found into units.
+// buildListing reads the files that templates need, and groups the manifests that the walk has found by cluster. A group whose
+// files are sources for Helm or Kustomize gets an error.
 func (w *walk) buildListing() (Listing, error) {
 	if err := w.readTemplates(); err != nil {
 		return Listing{}, err
@@ -148,6 +153,8 @@ func (w *walk) read(e entry, depth int) error {
 	return nil
 }
 
+// readFolder reads each entry of a folder, or reuses the previous walk's result for an unchanged one. It fails if there are
+// too many entries or they are nested too deeply.
 func (w *walk) readFolder(dir entry, depth int) error {
 	if depth > w.limits.Depth {
 		return fmt.Errorf("%w: folders nested deeper than %d at %s", ErrTooLarge, w.limits.Depth, dir.path)
@@ -188,6 +195,8 @@ func (w *walk) readEntry(e entry, patterns []gitignore.Pattern, depth int) error
 
 var templateKind = regexp.MustCompile(`(?m)^kind: *Template\s*$`)
 
+// readFile adds a YAML file to the manifests, unless it has the comment "# quorate: ignore". A file that is too large, or a
+// Template under the wrong file name, is recorded as unreadable.
 func (w *walk) readFile(e entry) error {
 	data, err := w.readBlob(e)
 	if errors.Is(err, ErrTooLarge) {
@@ -228,8 +237,8 @@ func (w *walk) addManifest(m manifest) {
 	w.current.manifests = append(w.current.manifests, m)
 }
 
-// refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it stays in the unit of
-// its folder, which blocks planning that cluster.
+// refuse records an entry that cannot be read. A folder or YAML file may contain instance groups, so it is kept with the
+// manifests of its folder, which blocks planning that cluster.
 func (w *walk) refuse(e entry, reason string) error {
 	err := w.search(e, reason, w.limits.Depth)
 	if e.mode == filemode.Dir || IsYAML(e.name) {
@@ -304,6 +313,7 @@ func (w *walk) searchFolder(dir entry, reason string, depth int) error {
 // manifestStart matches a text whose first line, after comments, could be that of a kops document in YAML or JSON.
 var manifestStart = regexp.MustCompile(`\A\x{feff}?(\s*#.*\n)*\s*(---\s+(#.*\s+)*)*[\[{\s"]*(apiVersion|kind|metadata|spec)"?\s*:`)
 
+// searchFile records a file as skipped, with reason, if it mentions kops and is named or begins like a manifest.
 func (w *walk) searchFile(e entry, reason string) error {
 	limit := w.limits.FileBytes
 	if hasYAMLLikeName(e.name) {

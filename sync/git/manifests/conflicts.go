@@ -15,12 +15,13 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// document is a kops document anywhere in a repository.
+// document is a kops document anywhere in a repository. It is either in a unit, the set of files that are read together as a
+// cluster's manifests, or in a skipped file, such as a hidden one.
 type document struct {
 	kopsspec.Identity
 	file string
-	unit string // empty if the file is skipped
-	// skipReason is [gitrepo.SkippedFile.Reason].
+	unit string // path of the unit; empty if the file is skipped
+	// skipReason says why a skipped file is not read, as a clause: "it is hidden".
 	skipReason string
 }
 
@@ -33,15 +34,17 @@ func (d document) isClusterInUnit() bool { return d.isCluster() && d.unit != "" 
 type documentIndex struct {
 	localName func(path string) string
 	byUnit    map[string][]document
-	// byCluster groups the documents of units and of skipped files by [kopsspec.Identity.Cluster].
+	// byCluster groups the documents of units and of skipped files by the name of the cluster that they belong to.
 	byCluster map[string][]document
 	// orphans are the documents, other than Clusters, that name no cluster of the repository.
 	orphans []document
-	// owners maps a cluster to the unit that [Reader.Owner] returns for it, if that unit still describes the cluster.
+	// owners maps a cluster to the path of the unit that the service already manages it from, if that unit still describes the
+	// cluster.
 	owners map[string]string
 }
 
-// newIndex indexes all kops documents of a listing. expanded has one element per unit.
+// newIndex indexes the kops documents of all units and skipped files. expanded has the output of each unit's templates, and
+// name translates paths for messages.
 func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name func(string) string) documentIndex {
 	x := documentIndex{localName: name, byUnit: map[string][]document{}, byCluster: map[string][]document{}, owners: map[string]string{}}
 	var all []document
@@ -77,12 +80,14 @@ func (m *Reader) newIndex(listing gitrepo.Listing, expanded []expansion, name fu
 // maxOrphans bounds the documents that are compared with every cluster.
 const maxOrphans = 1000
 
-// identifyCached returns the identities of the documents in data, cached under key. The key must change when the data does.
+// identifyCached returns the kind, name and cluster of each document in data, cached under key. The key must change when the
+// data does.
 func (m *Reader) identifyCached(key string, data []byte) []kopsspec.Identity {
 	return m.identities.getOrCompute(key, func() []kopsspec.Identity { return identifyDocuments(data) })
 }
 
-// identifySkipped returns the identities of the documents in a skipped file, or none if it has the ignore marker.
+// identifySkipped returns the identities of the documents in a skipped file, or none if it has the comment "# quorate:
+// ignore".
 func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 	return m.identities.getOrCompute(fmt.Sprintf("skipped %x", sha256.Sum256(data)), func() []kopsspec.Identity {
 		if gitrepo.IgnoreMarker.Match(data) {
@@ -92,14 +97,14 @@ func (m *Reader) identifySkipped(data []byte) []kopsspec.Identity {
 	})
 }
 
-// identifyDocuments is [kopsspec.Identify], except that it returns nil if the parser panics.
+// identifyDocuments returns the kind, name and cluster of each kops document in data. It returns nil if the parser panics.
 func identifyDocuments(data []byte) []kopsspec.Identity {
 	var bug error // dropped: building the unit uses the same parser and reports the panic
 	defer condition.Recover(&bug)
 	return kopsspec.Identify(data)
 }
 
-// clusterName keeps hostile text out of [Unit.Names].
+// clusterName matches valid cluster names. It keeps hostile text out of the names that are reported for a unit.
 var clusterName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
 
 // clusterNames returns the valid cluster names that a unit's documents mention, sorted.
@@ -117,8 +122,8 @@ func (x documentIndex) clusterNames(unit string) []string {
 // maxConflicts bounds the report for one unit.
 const maxConflicts = 20
 
-// findConflicts returns an error for each document outside the unit that is meant for one of its clusters. duplicates is the
-// value for [Unit.Duplicates].
+// findConflicts returns an error for each document outside the unit that is meant for one of its clusters. duplicates has, by
+// cluster, the errors for clusters that another unit describes too.
 func (x documentIndex) findConflicts(unit string) (problems []desired.Problem, duplicates map[string]desired.Problem) {
 	duplicates = map[string]desired.Problem{}
 	for _, c := range x.byUnit[unit] {

@@ -22,21 +22,22 @@ import (
 	"github.com/quorate/quorate/sync/git/gitrepo"
 )
 
-// A Unit is the decoded form of a [gitrepo.Unit]: manifests that are read together, at one commit.
+// A Unit is a set of manifests that are read together, usually one cluster's folder, as decoded at one commit.
 type Unit struct {
 	Hash string // covers the unit's files and any conflicts with files elsewhere
 	// Clusters must not be planned or applied while the unit has errors: they may lack the groups of a broken file.
 	Clusters []desired.Cluster
 	Problems []desired.Problem
 	// Names are the clusters that the files describe or name in a label, sorted. They are set, as far as they can be parsed,
-	// even for a unit with errors. In that case every other unit that describes one of them has an error too, unless it is
-	// the cluster's [Reader.Owner].
+	// even for a unit with errors. In that case every other unit that describes one of them has an error too, unless the
+	// service already manages the cluster from that unit.
 	Names []string
 	// Duplicates maps each cluster that another unit also describes to that error. The errors are also in Problems.
 	Duplicates map[string]desired.Problem
 	// Files are the manifests. The output of the templates, if any, comes first.
 	Files []desired.File
-	// Template and Inputs are those of [gitrepo.Unit].
+	// Template has the files for kops toolbox template, and is nil if there are none. Inputs are the paths of the template and
+	// ignore files that the unit depends on.
 	Template *templates.Input
 	Inputs   []string
 	// Retry is true if kops could not be run on the templates, so reading the same commit again may succeed.
@@ -73,7 +74,7 @@ type Reader struct {
 	Path string
 	// Validate, if set, performs additional validation. It runs kops, so it must be nil for pull requests.
 	Validate desired.ValidateFunc
-	// Expand expands templates. If it is nil, units with templates are [Unit.NotExpanded].
+	// Expand expands templates. If it is nil, a unit with templates yields only its cluster's name, and has NotExpanded set.
 	Expand templates.ExpandFunc
 	// Schema, if set, finds the fields that kops does not know.
 	Schema desired.SchemaFunc
@@ -99,7 +100,8 @@ type Kops struct {
 	Schema desired.SchemaFunc
 }
 
-// AtWith is [Reader.At] with another [Reader.Expand] and [Reader.Schema].
+// AtWith returns the units of a commit like [Reader.At], but runs kops through the given functions instead of the Reader's
+// own.
 func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error) {
 	listing, err := m.Repository.Units(commit, m.Path)
 	if err != nil {
@@ -108,13 +110,16 @@ func (m *Reader) AtWith(commit, store string, kops Kops) (map[string]Unit, error
 	return m.readListing(listing, store, kops), nil
 }
 
-// Read builds the units of a listing, by path. A unit also gets an error for each file elsewhere that is meant for one of its
-// clusters. Such a file cannot be merged into the cluster, because approval rules, code owners and signers are tied to the
-// cluster's folder. It cannot be ignored either, because what it describes would be deleted.
+// Read decodes and validates the files that a scan of a commit or a working copy has found, and returns the units by path. A
+// unit also gets an error for each file elsewhere that is meant for one of its clusters. Such a file cannot be merged into the
+// cluster, because approval rules, code owners and signers are tied to the cluster's folder. It cannot be ignored either,
+// because what it describes would be deleted.
 func (m *Reader) Read(listing gitrepo.Listing, store string) map[string]Unit {
 	return m.readListing(listing, store, Kops{m.Expand, m.Schema})
 }
 
+// readListing expands the templates of each unit and decodes it. It then adds the errors for clusters that several units
+// describe, and for documents that are outside their cluster's unit.
 func (m *Reader) readListing(listing gitrepo.Listing, store string, kops Kops) map[string]Unit {
 	name := listing.LocalName
 	if name == nil {

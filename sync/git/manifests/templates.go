@@ -15,7 +15,8 @@ import (
 
 var errNotExpanded = errors.New("the templates are not expanded")
 
-// An expansion is the result of running kops on a unit's templates. It is zero for a unit without templates.
+// An expansion is the result of running kops on the templates of a unit, the set of files that describe one cluster. It is
+// zero for a unit without templates.
 type expansion struct {
 	text     []byte
 	problems []desired.Problem

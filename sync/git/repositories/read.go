@@ -116,7 +116,8 @@ func (r *reader) validateHost(path string, cfg host.Config) host.Config {
 	return cfg
 }
 
-// parsePins validates the per-cluster refs, and returns one Pin for each distinct branch, tag or commit.
+// parsePins validates the per-cluster refs, and returns one Pin for each distinct branch, tag or commit, with the clusters
+// that follow it.
 func (r *reader) parsePins(path string, e entry) []Pin {
 	var pins []Pin
 	for _, name := range slices.Sorted(maps.Keys(e.Clusters)) {

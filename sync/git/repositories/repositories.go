@@ -30,7 +30,7 @@ type Repository struct {
 
 // Pin makes some clusters follow a different branch, tag or commit than the rest of the repository.
 type Pin struct {
-	// Branch, Tag and Commit are as in a gitrepo.Config.
+	// Branch, Tag and Commit name what the clusters follow. Exactly one is set.
 	Branch, Tag, Commit string
 	Clusters            []string // sorted
 }

@@ -22,13 +22,14 @@ type HistoryReader interface {
 // A Verifier decides whether the head of a branch may be applied, using the signature policy of the last applied commit.
 type Verifier struct {
 	History HistoryReader
-	// Units lists the clusters of a commit, so that a change of a shared file counts as a change of each that uses it. It may be nil.
+	// Units returns the manifest files of a commit, grouped by cluster. With it, a change of a shared file, such as a
+	// template, counts as a change of each cluster that uses it. It may be nil.
 	Units  func(commit string) (gitrepo.Listing, error)
 	Anchor *Anchor
 	Now    func() time.Time
 }
 
-// Admission is the result of [Verifier.Admit].
+// An Admission says which commit to apply after the signatures of a new head were checked, and why.
 type Admission struct {
 	// Commit is the commit to apply: the head, or the last applied commit if the head is refused.
 	Commit  string
@@ -38,8 +39,8 @@ type Admission struct {
 	Commits int
 }
 
-// Admit verifies the head of the branch and, unless it is refused, moves the anchor to it. The very first head is trusted,
-// because there is no earlier policy to check it against.
+// Admit verifies the head of the branch and, unless it is refused, saves it in the Anchor as the last applied commit. The very
+// first head is trusted, because there is no earlier policy to check it against.
 func (v Verifier) Admit(head string) (Admission, error) {
 	next, problem, err := v.readPolicy(head)
 	if err != nil {

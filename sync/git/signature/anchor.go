@@ -18,7 +18,7 @@ type Anchor struct {
 	Pinned string `json:"pinned,omitempty"`
 }
 
-// OpenAnchor reads the anchor from doc; it is empty before the first commit.
+// OpenAnchor reads the anchor from doc. The anchor is empty until a commit has been applied.
 func OpenAnchor(doc *state.Document) (*Anchor, error) {
 	a := &Anchor{doc: doc}
 	if err := doc.Load(a); err != nil {

@@ -25,9 +25,9 @@ type Verdict struct {
 	Reason  condition.Condition
 }
 
-// VerifyHistory checks the history from the last applied commit to head. p is the policy of the last applied commit, so authors
-// cannot grant themselves rights. next is the policy at head: keys that it revokes or removes are rejected immediately. If p
-// is not in force, nothing is refused.
+// VerifyHistory checks the history from the last applied commit to head. p is the policy of the last applied commit, so
+// authors cannot grant themselves rights. next is the policy at head: keys that it revokes or removes are rejected
+// immediately. If p does not require signatures, nothing is refused.
 func (p Policy) VerifyHistory(applied, head string, history gitrepo.History, next Policy, now time.Time) Verdict {
 	if !p.InForce() {
 		return Verdict{}

@@ -12,7 +12,7 @@ import (
 // File is the path of the file that contains the signature policy, along with the repository's other rules.
 const File = "quorate.yaml"
 
-// A Policy defines which signers may change which paths. The zero value is not in force and refuses nothing.
+// A Policy defines which signers may change which paths. The zero value requires no signatures and refuses nothing.
 type Policy struct {
 	ssh     []allowedSigner
 	pgp     []pgpSigner

@@ -29,7 +29,7 @@ func NewNotes(repo noteEditor) *Notes { return &Notes{repo} }
 // line already says the same, so a restarted service does not repeat itself.
 func (n *Notes) Post(ctx context.Context, s Status) error { return n.PostAll(ctx, []Status{s}) }
 
-// PostAll is [Notes.Post] for statuses of one commit, in one commit of the notes.
+// PostAll writes several statuses of one commit to its note, in a single push.
 func (n *Notes) PostAll(ctx context.Context, statuses []Status) (err error) {
 	normal := make([]Status, len(statuses))
 	for i, s := range statuses {

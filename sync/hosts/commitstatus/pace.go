@@ -19,7 +19,7 @@ const (
 	stateAgeDivisor    = 100
 )
 
-// tooSoonDelay is how long a pending status waits after [ErrTooSoon].
+// tooSoonDelay is how long a pending status waits after it was turned down because the previous one was replaced a moment ago.
 const tooSoonDelay = 30 * time.Second
 
 // isDue reports whether the queued status may be posted.

@@ -21,7 +21,8 @@ var ErrDeferred = errors.New("kept to be posted later")
 // hosts' limits. A status survives an unreachable remote and a killed process. Only the latest status of each commit and
 // context is kept.
 type Spool struct {
-	// Window, if set, collects statuses for [Spool.Flush] while many are posted. It must be set before the first one.
+	// Window, if set, decides when statuses arrive fast enough to be batched. They then stay queued until [Spool.Flush]. Set
+	// it before the first call of Post.
 	Window *batch.Window
 
 	doc  *state.Document
@@ -58,8 +59,8 @@ const (
 	maxRetryAge = 7 * 24 * time.Hour
 	// maxFailures is the number of failed requests after which a flush stops. The remaining statuses stay queued.
 	maxFailures = 3
-	// maxFinished bounds the final statuses that are remembered: enough for the two contexts of 1,000 clusters, and their pull
-	// requests. maxEntries includes those that are pending or queued, and keeps the document below 4 MB.
+	// maxFinished bounds the final statuses that are remembered: enough for the apply and drift statuses of 1,000 clusters,
+	// and their pull requests. maxEntries includes those that are pending or queued, and keeps the document below 4 MB.
 	maxFinished, maxEntries = 2500, 4000
 )
 
@@ -85,8 +86,8 @@ func (e entry) latest() Status { return *cmp.Or(e.Queued, &e.Last) }
 
 func (e entry) key() key { return e.latest().key() }
 
-// Pending returns the latest statuses that are in state Pending, posted or not, oldest first. The service finishes them when
-// it no longer works on their commits.
+// Pending returns the latest statuses that are in state Pending, posted or not, oldest first. The service replaces them with a
+// final state when it no longer works on their commits.
 func (s *Spool) Pending() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,7 +52,8 @@ type Status struct {
 // ErrRejected means that a status will never be accepted, so it must not be retried.
 var ErrRejected = errors.New("the status is not accepted")
 
-// ErrTooSoon means that the text of a pending status cannot be replaced yet. A [Spool] posts it later.
+// ErrTooSoon means that the text of a pending status cannot be replaced yet. The queue in front of the Git host ([Spool])
+// posts it later.
 var ErrTooSoon = errors.New("the pending status was replaced a moment ago")
 
 // Poster publishes a status, replacing any earlier one for the same commit and context. After an error the status may or may
@@ -106,12 +107,13 @@ func (s Status) Normalize() (Status, error) {
 	return s, nil
 }
 
-// The minimum number of characters kept for the cause when there is a remedy. A remedy with an ID to confirm is more
-// important than others, so it may take more space.
+// The minimum number of characters kept for the cause when there is a remedy. A remedy with an ID that the user must copy into
+// the annotation quorate.dev/confirm is more important than others, so it may take more space.
 const minCause, minCauseBesideID = 50, 20
 
-// Describe formats a condition as a status description: the cause, the remedy and the code. If that is too long, the texts in
-// omit are removed first. A remedy is never truncated. If it does not fit, it is replaced by the command that prints it.
+// Describe formats why a cluster waits or has failed as a status description: the cause, what the user can do about it (the
+// remedy), and the code. If that is too long, the texts in omit are removed first. A remedy is never truncated. If it does not
+// fit, it is replaced by the command that prints it.
 func Describe(why condition.Condition, omit ...string) string {
 	if why.Code == "" {
 		return why.String()

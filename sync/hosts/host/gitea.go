@@ -21,7 +21,8 @@ var Gitea = register("gitea", giteaProvider{})
 
 type giteaProvider struct{}
 
-// info uses GitLab's comment limit, because Gitea has none (models/issues/comment.go: LONGTEXT).
+// info returns Gitea's static properties. It uses GitLab's comment limit, because Gitea has none (models/issues/comment.go:
+// LONGTEXT).
 func (giteaProvider) info() providerInfo {
 	return providerInfo{kind: Gitea, rank: 3, name: "Gitea", pullRequestTerm: "pull request", domains: []string{"codeberg.org", "gitea.com"}, maxCommentBytes: 1_000_000}
 }
@@ -43,7 +44,7 @@ func (giteaProvider) parseWebhook(header http.Header, body []byte) (WebhookEvent
 	return parseGitHubStyleEvent(header.Get("X-Gitea-Event"), body)
 }
 
-// giteaHost is the [forge] for Gitea and Forgejo.
+// giteaHost is the API client for one repository on Gitea and Forgejo.
 type giteaHost struct {
 	url, owner, name string
 	http             *http.Client
@@ -115,8 +116,9 @@ func convertGiteaPullRequest(pr *gitea.PullRequest) PullRequest {
 	return out
 }
 
-// listPullRequestsFrom lists issues, because the list of pull requests cannot be filtered by author or branch. An issue does
-// not include its branch, so the likely pull requests are fetched until one matches.
+// listPullRequestsFrom finds the author's newest pull request from a branch in one page of results; the other elements are
+// zero. It lists issues, because the list of pull requests cannot be filtered by author or branch. An issue does not include
+// its branch, so the likely pull requests are fetched until one matches.
 func (h *giteaHost) listPullRequestsFrom(ctx context.Context, author, branch string, page int) ([]OwnPullRequest, int, error) {
 	opts := gitea.ListIssueOption{State: gitea.StateAll, Type: gitea.IssueTypePull, CreatedBy: author, ListOptions: giteaOptions(page)}
 	issues, resp, err := h.newClient(ctx).ListRepoIssues(h.owner, h.name, opts)
@@ -174,7 +176,8 @@ func (h *giteaHost) branchTip(ctx context.Context, branch string) (string, error
 	return b.Commit.ID, nil
 }
 
-// findMergedPullRequest recognizes merge commits, squash commits, and the last commit of a rebase.
+// findMergedPullRequest returns the pull request that merged commit into branch, or the zero value if none did. It recognizes
+// merge commits, squash commits, and the last commit of a rebase.
 func (h *giteaHost) findMergedPullRequest(ctx context.Context, branch, commit string) (PullRequest, error) {
 	pr, _, err := h.newClient(ctx).GetCommitPullRequest(h.owner, h.name, commit)
 	if err != nil || pr == nil {
@@ -226,7 +229,8 @@ func (h *giteaHost) deleteComment(ctx context.Context, _ int, id int64) error {
 	return err
 }
 
-// userRole needs the token of a repository administrator. Gitea refuses other tokens.
+// userRole returns the user's permission level in the repository. It needs the token of a repository administrator. Gitea
+// refuses other tokens.
 func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 	result, _, err := h.newClient(ctx).CollaboratorPermission(h.owner, h.name, user)
 	if err != nil || result == nil {
@@ -235,7 +239,8 @@ func (h *giteaHost) userRole(ctx context.Context, user string) (Role, error) {
 	return map[gitea.AccessMode]Role{"read": Read, "write": Write, "admin": Admin, "owner": Admin}[result.Permission], nil
 }
 
-// listReviews returns zero values for comment-only reviews, review requests and unsubmitted reviews.
+// listReviews returns one page of a pull request's reviews, with zero values for comment-only reviews, review requests and
+// unsubmitted reviews.
 func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
 	items, resp, err := h.newClient(ctx).ListPullReviews(h.owner, h.name, int64(number), gitea.ListPullReviewsOptions{ListOptions: giteaOptions(page)})
 	return convertAll(items, func(r *gitea.PullReview) Review {
@@ -249,8 +254,8 @@ func (h *giteaHost) listReviews(ctx context.Context, number, page int) ([]Review
 // maxTeams bounds the teams of an organization that are checked.
 const maxTeams = 1000
 
-// isTeamMember first resolves the team's name to its ID, which the membership API requires. The token's user must own the
-// organization or be in the team.
+// isTeamMember reports whether user is in team, given as org/team. It first resolves the team's name to its ID, which the
+// membership API requires. The token's user must own the organization or be in the team.
 func (h *giteaHost) isTeamMember(ctx context.Context, team, user string) (bool, error) {
 	org, name, ok := strings.Cut(team, "/")
 	if !ok {

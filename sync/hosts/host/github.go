@@ -21,12 +21,14 @@ var GitHub = register("github", gitHubProvider{})
 
 type gitHubProvider struct{}
 
-// info takes the comment limit from GitHub's error "Body is too long (maximum is 65536 characters)".
+// info returns GitHub's static properties. It takes the comment limit from GitHub's error "Body is too long (maximum is 65536
+// characters)".
 func (gitHubProvider) info() providerInfo {
 	return providerInfo{kind: GitHub, rank: 1, name: "GitHub", pullRequestTerm: "pull request", domains: []string{"github.com"}, maxCommentBytes: 65536, gitUser: "x-access-token"}
 }
 
-// apiURL follows https://docs.github.com/en/rest/using-the-rest-api/getting-started-with-the-rest-api and, for ghe.com,
+// apiURL returns the root of the REST API for a web URL. It follows
+// https://docs.github.com/en/rest/using-the-rest-api/getting-started-with-the-rest-api and, for ghe.com,
 // https://docs.github.com/en/enterprise-cloud@latest/admin/data-residency.
 func (gitHubProvider) apiURL(web *url.URL) *url.URL {
 	if name := strings.ToLower(web.Host); name == "github.com" || strings.HasSuffix(name, ".ghe.com") {
@@ -60,7 +62,7 @@ func (gitHubProvider) parseWebhook(header http.Header, body []byte) (WebhookEven
 	return parseGitHubStyleEvent(header.Get("X-GitHub-Event"), body)
 }
 
-// gitHub is the [forge] for github.com, GitHub Enterprise Cloud and GitHub Enterprise Server.
+// gitHub is the API client for one repository on github.com, GitHub Enterprise Cloud or GitHub Enterprise Server.
 type gitHub struct {
 	owner, name string
 	client      *github.Client
@@ -226,7 +228,7 @@ func (h *gitHub) userRole(ctx context.Context, user string) (Role, error) {
 	return map[string]Role{"read": Read, "write": Write, "admin": Admin}[level.GetPermission()], err
 }
 
-// listReviews returns zero values for comment-only and unsubmitted reviews.
+// listReviews returns one page of a pull request's reviews, with zero values for comment-only and unsubmitted reviews.
 func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, int, error) {
 	items, resp, err := h.client.PullRequests.ListReviews(ctx, h.owner, h.name, number, &github.ListOptions{Page: page, PerPage: gitHubPageSize})
 	return convertAll(items, func(r *github.PullRequestReview) Review {
@@ -238,7 +240,7 @@ func (h *gitHub) listReviews(ctx context.Context, number, page int) ([]Review, i
 	}), nextGitHubPage(resp, page, len(items)), err
 }
 
-// isTeamMember includes the members of child teams. See
+// isTeamMember reports whether user is an active member of team, given as org/team, or of one of its child teams. See
 // https://docs.github.com/en/rest/teams/members#get-team-membership-for-a-user
 func (h *gitHub) isTeamMember(ctx context.Context, team, user string) (bool, error) {
 	org, slug, ok := strings.Cut(team, "/")

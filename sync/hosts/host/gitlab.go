@@ -18,7 +18,7 @@ var GitLab = register("gitlab", gitLabProvider{})
 
 type gitLabProvider struct{}
 
-// info takes the comment limit from
+// info returns GitLab's static properties. It takes the comment limit from
 // https://docs.gitlab.com/administration/instance_limits/#size-of-comments-and-descriptions-of-issues-merge-requests-and-epics
 func (gitLabProvider) info() providerInfo {
 	return providerInfo{kind: GitLab, rank: 2, name: "GitLab", pullRequestTerm: "merge request", domains: []string{"gitlab.com"}, hasSubgroups: true, maxCommentBytes: 1_000_000, gitUser: "oauth2"}
@@ -78,7 +78,7 @@ func (gitLabProvider) parseWebhook(_ http.Header, body []byte) (WebhookEvent, er
 	return event, err
 }
 
-// gitLab is the [forge] for gitlab.com and self-managed GitLab.
+// gitLab is the API client for one repository on gitlab.com or self-managed GitLab.
 type gitLab struct {
 	path   string
 	client *gitlab.Client
@@ -176,7 +176,8 @@ func (h *gitLab) currentUser(ctx context.Context) (string, error) {
 	return user.Username, nil
 }
 
-// listComments returns zero values for system notes and for internal notes, which only project members can read.
+// listComments returns one page of a merge request's comments, with zero values for system notes and for internal notes, which
+// only project members can read.
 func (h *gitLab) listComments(ctx context.Context, number int, _ time.Time, page int) ([]Comment, int, error) {
 	opts := &gitlab.ListMergeRequestNotesOptions{ListOptions: gitLabOptions(page), Sort: new("asc")}
 	items, resp, err := h.client.Notes.ListMergeRequestNotes(h.path, int64(number), opts, gitlab.WithContext(ctx))
@@ -235,7 +236,7 @@ func (h *gitLab) findUserID(ctx context.Context, user string) (int64, error) {
 	return found[0].ID, nil
 }
 
-// isTeamMember includes members inherited from parent groups. See
+// isTeamMember reports whether user is an active member of the group at the path team, directly or through a parent group. See
 // https://docs.gitlab.com/api/group_members/#get-a-member-of-a-group-or-project-including-inherited-and-invited-members
 func (h *gitLab) isTeamMember(ctx context.Context, team, user string) (bool, error) {
 	id, err := h.findUserID(ctx, user)

@@ -15,8 +15,8 @@ import (
 // GitLab makes each status a job of the newest pipeline of its commit and ref, and creates a pipeline if there is none:
 // https://docs.gitlab.com/ci/ci_cd_for_external_repos/external_commit_statuses/
 const (
-	// gitLabStatusRef is not a branch, so its pipeline has none of the project's jobs. Otherwise a rollout or drift would
-	// delay or fail the project's own pipeline.
+	// gitLabStatusRef is not a branch, so its pipeline has none of the project's jobs. Otherwise Quorate's pending or failed
+	// statuses would delay or fail the project's own pipeline.
 	gitLabStatusRef = "quorate/status"
 	// minPendingAge limits how often a pending job is replaced, because a pipeline takes only so many jobs.
 	minPendingAge = time.Minute
@@ -32,6 +32,7 @@ var gitLabStates = map[commitstatus.State]gitlab.BuildStateValue{
 	commitstatus.Error:   gitlab.Failed,
 }
 
+// postStatus replaces the status of s's commit and context. If GitLab does not know the commit, the error is ErrRejected.
 func (h *gitLab) postStatus(ctx context.Context, s commitstatus.Status) error {
 	err := h.replaceStatus(ctx, s)
 	failure, ok := errors.AsType[*Error](err)
@@ -104,8 +105,9 @@ func (h *gitLab) finishJobs(ctx context.Context, s commitstatus.Status, jobs []*
 	return nil
 }
 
-// setStatus creates or updates the job for s. A merge check goes to the merge request's own pipeline, which is the only one
-// that can block the merge. Other statuses go to the pipeline of gitLabStatusRef.
+// setStatus creates or updates the job for s. A status that decides whether a merge request may be merged goes to the merge
+// request's own pipeline, which is the only one that can block the merge. Other statuses go to the pipeline of
+// gitLabStatusRef.
 func (h *gitLab) setStatus(ctx context.Context, s commitstatus.Status) (*gitlab.CommitStatus, error) {
 	opts := newStatusOptions(s)
 	if !s.MergeCheck {

@@ -38,7 +38,7 @@ type Host interface {
 	// any duplicates.
 	UpsertComment(ctx context.Context, number int, r StickyComment) error
 
-	// StickyComments returns our sticky comments on a pull request, by name.
+	// StickyComments returns the comments that UpsertComment has posted on a pull request, by name.
 	StickyComments(ctx context.Context, number int) (map[string]Comment, error)
 
 	// Comments lists the comments on a pull request that were created or edited at or after since, oldest first.

@@ -68,7 +68,7 @@ func (h hostedRepo) Post(ctx context.Context, s commitstatus.Status) error {
 		return err
 	}
 	err = h.wrapError(ctx, "post a status", h.postStatus(ctx, s))
-	if errors.Is(err, ErrRejected) { // tells the spool not to retry
+	if errors.Is(err, ErrRejected) { // tells the queue of commit statuses not to retry
 		return fmt.Errorf("%w: %w", commitstatus.ErrRejected, err)
 	}
 	return err
@@ -93,7 +93,7 @@ func (h hostedRepo) Merged(ctx context.Context, branch, commit string) (pr PullR
 	return pr, h.wrapError(ctx, fmt.Sprintf("find the pull request that brought commit %.10s", commit), err)
 }
 
-// UpsertComment creates or updates a sticky comment.
+// UpsertComment posts a named comment on a pull request, or edits it in place if this account has already posted it.
 func (h hostedRepo) UpsertComment(ctx context.Context, number int, sticky StickyComment) error {
 	return h.wrapError(ctx, fmt.Sprintf("comment on %s %d", h.pullRequestTerm(), number), h.upsertComment(ctx, number, sticky))
 }
@@ -108,7 +108,7 @@ func (h hostedRepo) Reviews(ctx context.Context, number int) ([]Review, error) {
 	return latestReviews(all), h.wrapError(ctx, fmt.Sprintf("read the reviews of %s %d", h.pullRequestTerm(), number), err)
 }
 
-// Role returns None for an invalid or unknown user name.
+// Role returns a user's permission level in the repository, or None for an invalid or unknown user name.
 func (h hostedRepo) Role(ctx context.Context, user string) (Role, error) {
 	if !userName.MatchString(user) {
 		return None, nil

@@ -24,7 +24,7 @@ func ParseMergeGroup(ref, branch string) (number int, ok bool) {
 	return number, err == nil
 }
 
-// mergeQueue is implemented by a forge whose merge queue creates commits that need their own statuses.
+// mergeQueue is implemented by the API client of a Git host whose merge queue creates commits that need their own statuses.
 type mergeQueue interface {
 	listMergeGroups(ctx context.Context, branch string) ([]PullRequest, error)
 }

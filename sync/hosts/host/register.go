@@ -26,7 +26,7 @@ func OwnersFiles() []string {
 	return append(all, "CODEOWNERS", "docs/CODEOWNERS")
 }
 
-// A provider implements one kind of Git host: its metadata, its webhook format, and the constructor of its [forge].
+// A provider implements one kind of Git host: its metadata, its webhook format, and the constructor of its API client.
 type provider interface {
 	info() providerInfo
 	// apiURL returns the API root for a host's web URL, with a trailing slash.

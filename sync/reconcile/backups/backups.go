@@ -44,7 +44,7 @@ const (
 
 // A Verification is one attempt to restore one backup.
 type Verification struct {
-	// Backup and Version are those of [etcdbackup.Backup].
+	// Backup is the backup's name. Version changes if the backup is overwritten or partly deleted.
 	Backup  string    `json:"backup"`
 	Version string    `json:"version,omitempty"`
 	Time    time.Time `json:"time"`
@@ -205,7 +205,7 @@ func (c Client) saveVerifications(ctx context.Context, etcd string, history []Ve
 		if *stored == nil {
 			*stored = map[string][]Verification{}
 		}
-		(*stored)[etcd] = history // only the leader writes this document, so overwriting is safe
+		(*stored)[etcd] = history // only the active replica writes this document, so overwriting is safe
 		return nil
 	})
 }

@@ -43,7 +43,7 @@ type TopologyBuilder struct {
 	Schema  func(ctx context.Context) desired.SchemaFunc
 	Stores  kopsstore.Opener
 	Account func(ctx context.Context) (Account, error)
-	// Observe reads AWS. If it is nil, a cluster that is not in the render cache takes two runs of kops instead of one.
+	// Observe reads AWS. If it is nil, a cluster whose kops output is not cached takes two runs of kops instead of one.
 	Observe func(ctx context.Context, scope actual.Scope) (actual.State, error)
 	// Environment has the variables that affect kops's output, such as S3_ENDPOINT for a store outside AWS.
 	Environment map[string]string
@@ -100,7 +100,8 @@ func (f TopologyBuilder) Complete(ctx context.Context, c desired.Cluster, state 
 
 // observeStore adds the state store's current files to the state. It then adjusts the desired topology where that depends on them.
 func (f TopologyBuilder) observeStore(ctx context.Context, c desired.Cluster, state actual.State, r request, result rendering.Result) (desired.Cluster, actual.State, error) {
-	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates.
+	// Treat an existing keyset with unknown certificates as missing. The step that creates it then publishes the certificates: it
+	// stores a copy without the private keys, which plans can read.
 	seen, err := replaceResources(c.Topology, append(r.unpublished, result.MissingSecrets...))
 	if err == nil {
 		state, err = actual.ObserveStore(ctx, f.Stores, c.ConfigBase, seen, state)
@@ -202,11 +203,11 @@ func (r RefusalError) Error() string {
 	return strings.Join(all, "; ")
 }
 
-// A request is the input of a rendering, with related data from the state store.
+// A request is the input of one run of kops, with related data from the state store.
 type request struct {
 	rendering.Request
 	unpublished []string            // the keysets whose current certificates are not published
-	imageFiles  []topology.BootFile // see [actual.ReadImageFiles]
+	imageFiles  []topology.BootFile // the stored files that name container images
 	objects     []kopsstore.Object  // the objects in the cluster's folder that sort after backups/
 }
 
@@ -255,7 +256,8 @@ func kopsVersion(c desired.Cluster, r rendering.Request) string {
 	return rendering.NewerVersion(strings.TrimSpace(r.Store[topology.KopsVersionFile]), c.Policy.KopsVersion)
 }
 
-// addStored reads the state store's files that the rendering depends on into r; see [rendering.Request.Store].
+// addStored reads the state store's files that kops's output depends on into r: the kops version, the manifests, a nodeup
+// configuration, the SSH keys, the files that name container images, and the public parts of the keysets.
 func (f TopologyBuilder) addStored(ctx context.Context, c desired.Cluster, r *request) error {
 	store, err := f.Stores.Open(ctx, c.ConfigBase)
 	if err != nil {
@@ -300,9 +302,10 @@ func nodeupConfig(objects []kopsstore.Object) (config kopsstore.Object) {
 // encryptionConfigHash matches the hash of the API servers' encryption config in a nodeup configuration.
 var encryptionConfigHash = regexp.MustCompile(`(?m)^\s+EncryptionConfigSecretHash: (\S+)$`)
 
-// addPublic adds the published public parts of the keysets and of the encryption config to files. It returns the paths of those
-// that have changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a
-// rollout and is reverted when a rollout halts.
+// addPublic adds the public parts of the keysets and of the encryption config to files. It reads them from the copies that
+// Quorate publishes next to the cluster's folder, so that planning needs no private key. It returns the paths of those that have
+// changed and must be published. Published parts take precedence over the nodeup configuration, which lags during a rollout and
+// is reverted when a rollout fails.
 func (f TopologyBuilder) addPublic(ctx context.Context, c desired.Cluster, objects []kopsstore.Object, config kopsstore.Object, files map[string]string) (unpublished []string, err error) {
 	parent, published, err := f.listPublished(ctx, c)
 	if err != nil {
@@ -345,7 +348,8 @@ func (f TopologyBuilder) listPublished(ctx context.Context, c desired.Cluster) (
 	return parent, published, err
 }
 
-// Keys returns the function that generates the cluster's keysets and secrets at the given paths, for resource.Keys.
+// Keys returns the function that generates the cluster's keysets and secrets at the given paths. The plan's steps call it for
+// those that the state store lacks.
 func (f TopologyBuilder) Keys(c desired.Cluster) func(ctx context.Context, paths []string) (map[string]string, error) {
 	return func(ctx context.Context, paths []string) (map[string]string, error) {
 		request := c.SketchRequest(PlaceholderAccount) // the keys do not depend on AWS
@@ -363,8 +367,8 @@ func zonesOf(t topology.Topology) []string {
 	return slices.Sorted(maps.Keys(zones))
 }
 
-// imagesOf describes the AMIs, by the image names in the manifests. A pinned name maps to its pinned AMI, whatever the name
-// currently resolves to.
+// imagesOf describes the AMIs, by the image names in the manifests. If Quorate has fixed the AMI for a name, the name maps to
+// that AMI, whatever the name currently resolves to.
 func imagesOf(c desired.Cluster, state actual.State) map[string]rendering.Image {
 	images := map[string]rendering.Image{}
 	describe := func(name string) (rendering.Image, bool) {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// withRendering returns the cluster with the topology that kops rendered: the AWS resources, each group's boot files, and the
-// state store's files and secrets. zone is the ID of the hosted zone, or "".
+// withRendering returns the cluster with the topology that kops rendered: the AWS resources, the files that each group's
+// instances read at boot, and the state store's files and secrets. zone is the ID of the hosted zone, or "".
 func withRendering(c desired.Cluster, result rendering.Result, zone string) (desired.Cluster, error) {
 	if err := checkUserDataSize(result.Groups); err != nil {
 		return c, err

@@ -42,8 +42,8 @@ func (f TopologyBuilder) renderWithPins(ctx context.Context, version string, r r
 	return result, warnings, err
 }
 
-// guessPins returns the stored digests on the assumption that every image in the store is still used. It returns nil if kops
-// should not resolve digests at all.
+// guessPins returns the container image digests found in the state store, on the assumption that every image in the store is
+// still used. It returns nil if kops should not resolve digests at all.
 func (f TopologyBuilder) guessPins(r request) map[string]string {
 	hasPins := slices.ContainsFunc(r.imageFiles, func(s topology.BootFile) bool { return strings.Contains(s.Content, "@sha256:") })
 	if !hasPins && f.Registries == nil {
@@ -52,7 +52,7 @@ func (f TopologyBuilder) guessPins(r request) map[string]string {
 	return r.storedPins(nil)
 }
 
-// storedPins returns the digests of the images in the store, by [rendering.ImageName]. An image that is used by tag maps to "".
+// storedPins returns the digests of the images in the store, by normalized image name. An image that is used by tag maps to "".
 //
 // Stored files also repeat parts of the manifests, and one group's hook must not choose the image of another group. A digest
 // therefore counts only if it is the image's only digest in its file, and no stored manifest has it. If rendered is not nil, a

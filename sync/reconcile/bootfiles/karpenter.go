@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// karpenterFiles returns the sorted paths of the files that Karpenter creates nodes from: its addon, and the boot files of the
-// groups without a launch template.
+// karpenterFiles returns the sorted paths of the files that Karpenter creates nodes from: its addon, and the nodeup
+// configurations of the groups without a launch template.
 func karpenterFiles(result rendering.Result) (paths []string) {
 	for _, path := range slices.Sorted(maps.Keys(result.Files)) {
 		if strings.HasPrefix(path, "addons/karpenter.sh/") || strings.HasPrefix(path, "igconfig/") {

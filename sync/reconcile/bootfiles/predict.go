@@ -10,8 +10,9 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// observeFacts predicts the full rendering request before kops has listed the cluster's resources. It costs about fifty AWS
-// requests, and saves one run of kops.
+// observeFacts reads AWS and the state store to predict the input of kops's full run. That input is normally known only after a
+// first run on the manifests alone, whose input is sketch. Predicting it costs about fifty AWS requests, and saves one run of
+// kops.
 func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sketch rendering.Request) (rendering.Request, error) {
 	if f.Observe == nil || c.ConfigBase == "" || c.Policy.Deletion {
 		return rendering.Request{}, errors.New("no full request follows")
@@ -30,7 +31,8 @@ func (f TopologyBuilder) observeFacts(ctx context.Context, c desired.Cluster, sk
 	return full.Request, err
 }
 
-// scopeOfFacts returns a scope with the resources that the manifests give by name or ID.
+// scopeOfFacts returns what observeFacts reads from AWS: the cluster's own resources, and the shared ones that the manifests give
+// by name or ID.
 func scopeOfFacts(c desired.Cluster, sketch rendering.Request) actual.Scope {
 	scope := actual.Scope{Cluster: c.Name, Region: c.Region, Zone: c.HostedZone(), InstanceTypes: c.UnlistedTypes()}
 	scope.APIAddresses = scope.Zone.Name == ""

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/kopsstore"
 )
 
-// Prefetch reads the state store objects that [TopologyBuilder.Complete] will need into the context's snapshot (see
-// [kopsstore.WithSnapshot]), while AWS is still being observed. It ignores errors, which Complete reports later.
+// Prefetch reads the state store objects that [TopologyBuilder.Complete] will need into the cache that ctx carries, while AWS is
+// still being observed. It ignores errors, which Complete reports later.
 func (f TopologyBuilder) Prefetch(ctx context.Context, c desired.Cluster) {
 	f = f.withMounts(c)
 	home, err := f.Stores.Open(ctx, c.ConfigBase)

@@ -41,9 +41,9 @@ func hasEtcdSetup(have topology.Topology, group topology.AutoScalingGroup, want 
 	return true
 }
 
-// withEtcdSetupHashes sets [topology.LaunchTemplate.EtcdSetup] on the control plane's launch templates. A template version that
-// kops created has no hash, and gets none while it is in use and the setup is unchanged. Adopting a cluster or reverting a commit
-// therefore replaces no instance.
+// withEtcdSetupHashes adds a hash of the etcd manifests and versions to the control plane's launch templates, so that changing
+// them replaces the instances. A template version that kops created has no hash, and gets none while it is in use and the setup
+// is unchanged. Taking over a cluster from kops or reverting a commit therefore replaces no instance.
 func withEtcdSetupHashes(want topology.Topology, state actual.State) (topology.Topology, error) {
 	var versions []topology.Resource
 	for _, group := range topology.Of[topology.AutoScalingGroup](want) {

@@ -24,7 +24,8 @@ func (f TopologyBuilder) Sketch(ctx context.Context, c desired.Cluster) (desired
 	request.Predict = func() (rendering.Request, error) { return f.observeFacts(ctx, c, request) }
 	sketched, err := renderSketch(ctx, f.Renderer, c, kopsVersion(c, rendering.Request{Store: f.readKopsVersion(ctx, c)}), request)
 	if errors.Is(err, kopsbin.ErrNotFound) || errors.Is(err, kopsbin.ErrUnsupported) {
-		// The requested kops is good enough to decide what to observe. Complete fails later, when the planner can name a remedy.
+		// The kops version that Git asks for is good enough to decide what to observe. The full run of kops fails later, when the
+		// planner can name a remedy.
 		if other, otherErr := renderSketch(ctx, f.Renderer, c, c.Policy.KopsVersion, request); otherErr == nil {
 			return other, nil
 		}
@@ -46,7 +47,8 @@ func (f TopologyBuilder) readKopsVersion(ctx context.Context, c desired.Cluster)
 	return map[string]string{topology.KopsVersionFile: string(text)}
 }
 
-// Sketch is like [TopologyBuilder.Sketch], but needs neither AWS nor a state store.
+// Sketch returns the cluster with the topology that kops renders from the manifests alone. Unlike [TopologyBuilder.Sketch], it
+// needs neither AWS nor a state store.
 func Sketch(ctx context.Context, r Renderer, c desired.Cluster, account string) (desired.Cluster, error) {
 	return renderSketch(ctx, r, c, c.Policy.KopsVersion, c.SketchRequest(account))
 }
@@ -66,7 +68,8 @@ func renderSketch(ctx context.Context, r Renderer, c desired.Cluster, version st
 	return sketched, nil
 }
 
-// sketchRefusal is like newRefusal, but hides the placeholder values that the sketch was rendered with.
+// sketchRefusal converts the problems that kops reported into an error with positions in the manifests. It hides the placeholder
+// values that the sketch was rendered with.
 func sketchRefusal(c desired.Cluster, result rendering.Result) RefusalError {
 	refusal := newRefusal(c, result)
 	for i, p := range refusal.Problems {
@@ -75,8 +78,9 @@ func sketchRefusal(c desired.Cluster, result rendering.Result) RefusalError {
 	return refusal
 }
 
-// NewValidator returns a validator with which [desired.BuildWithStore] reports kops's errors together with its own. kops checks clusters
-// without other errors only if all is set; otherwise that happens during planning. failed is called if ctx is canceled.
+// NewValidator returns a function that has kops check a cluster's manifests while they are loaded, so that its errors are
+// reported together with Quorate's own. kops checks clusters without other errors only if all is set; otherwise that happens
+// during planning. failed is called if ctx is canceled.
 func NewValidator(ctx context.Context, r Renderer, all bool, failed func(error)) desired.ValidateFunc {
 	return func(c desired.Cluster, refused bool) (desired.Cluster, []desired.Problem) {
 		if !refused && !all {

@@ -21,12 +21,13 @@ func Key(c desired.Cluster) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(c.SpecDigest+" "+c.SecretsDigest+c.FollowedImages)))
 }
 
-// Applied is the record of the last manifests that were allowed to proceed. Without it, every difference is drift.
+// Applied is the record of the last manifests that were allowed to proceed. Without it, every difference counts as drift: a
+// change to AWS that no commit asked for.
 type Applied struct {
 	// Key is the [Key] of those manifests. Done is set once they are fully applied.
 	Key  string `json:"key,omitempty"`
 	Done bool   `json:"done,omitempty"`
-	// Pending are the parts that commits and confirmations have asked for, and that AWS may not have yet.
+	// Pending are the resource fields that commits and user confirmations have asked to change, and that AWS may not have yet.
 	Pending Parts `json:"pending,omitempty"`
 	// Pruning encodes the annotations that decide which unwanted resources are deleted.
 	Pruning string `json:"pruning,omitempty"`
@@ -112,7 +113,8 @@ func encodeTopology(t topology.Topology) (data []byte, hash string, err error) {
 
 func pruningOf(c desired.Cluster) string { return fmt.Sprint(c.Policy.Prune, c.Policy.RemoveUnmanaged) }
 
-// Parts is a set of resource parts, as named by [diff.Change.PartOf]. Each resource's list is sorted.
+// Parts is a set of resource parts. A part is a field, or several related fields that count as one. Each resource's list is
+// sorted.
 type Parts map[topology.Ref][]string
 
 // wholeResource stands for all parts of a resource, and for whether it exists.
@@ -156,8 +158,8 @@ func changedParts(before, after topology.Topology) Parts {
 }
 
 // withoutApplied drops the parts that AWS already has as desired. A later manual change to them then counts as drift, even while
-// a rollout is halted. A group's launch template stays pending until the manifests are fully applied, because a rollback can
-// revert it.
+// a rollout has stopped after a failure. A group's launch template stays pending until the manifests are fully applied, because a
+// rollback can revert it.
 func (p Parts) withoutApplied(want, have topology.Topology) Parts {
 	pending := Parts{}
 	for ref, parts := range p {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// An Event is an AWS API call, from CloudTrail, that may have caused drift.
+// An Event is an AWS API call, from CloudTrail, that may have caused drift: a change that no commit asked for.
 type Event struct {
 	Call string    `json:"call"`
 	By   string    `json:"by"`
@@ -24,10 +24,11 @@ type Event struct {
 type Events func(ctx context.Context, id string, since time.Time) ([]Event, error)
 
 const (
-	// maxLookups limits the CloudTrail requests per check. CloudTrail allows two per second for the whole account.
+	// maxLookups limits the CloudTrail requests per drift check. CloudTrail allows two per second for the whole account.
 	maxLookups = 8
-	// maxAttempts is how often the cause of a finding is searched for, lookupInterval apart. Calls appear in CloudTrail several
-	// minutes late (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
+	// maxAttempts is how often the cause of a finding (one drifted field or resource) is searched for, lookupInterval apart.
+	// Calls appear in CloudTrail several minutes late
+	// (https://docs.aws.amazon.com/awscloudtrail/latest/userguide/how-cloudtrail-works.html).
 	maxAttempts    = 4
 	lookupInterval = 5 * time.Minute
 	// lookupTimeout limits the total time of all lookups in one check.

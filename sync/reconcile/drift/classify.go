@@ -19,20 +19,23 @@ type Input struct {
 	Have    topology.Topology
 	IDs     topology.Bindings
 	Plan    diff.Plan
-	// Replan computes the plan again, leaving the given parts as they are in AWS; see [diff.Policy.KeptDrift].
+	// Replan computes the plan again, leaving the given parts as they are in AWS. A part is a field of a resource, or several
+	// related fields that count as one.
 	Replan func(asFound map[topology.Ref][]string) diff.Plan
 	// ImageName returns the name under which the current topologies refer to a launch template's AMI.
 	ImageName func(template topology.Ref, ami string) string
 	// Requested are resources whose changes are not drift, because an operation needs them, such as the volumes of a restore.
 	Requested []topology.Ref
-	// NeverApplied is set for a cluster that is new, or is being adopted. It has no drift.
+	// NeverApplied is set for a cluster that is new, or that Quorate is taking over from kops. It has no drift.
 	NeverApplied bool
-	// Confirmations receives the confirmation requests. If it is nil, nothing can be confirmed.
+	// Confirmations collects the requests that a user can confirm, with quorate.dev/confirm, to have drift corrected. If it is
+	// nil, nothing can be confirmed.
 	Confirmations *confirm.Ledger
 	Now           time.Time
 }
 
-// Classify returns the part of the plan to apply, and a report of the drift. It does no I/O.
+// Classify returns the part of the plan to apply, and a report of the drift: the differences that no commit asked for. Depending
+// on the cluster's policy, drift is corrected, or only reported and left out of the plan. It does no I/O.
 func Classify(in Input, history History) (diff.Plan, Report) {
 	c := newClassifier(in, history)
 	for {
@@ -53,7 +56,7 @@ func Classify(in Input, history History) (diff.Plan, Report) {
 type classifier struct {
 	Input
 	history History
-	// known is [Report.PreviouslyApplied].
+	// known is set if these manifests were fully applied before, and no correction is confirmed.
 	known bool
 	// changed are the parts that differ between the last applied manifests and these.
 	changed Parts
@@ -75,8 +78,8 @@ func newClassifier(in Input, history History) *classifier {
 	return c
 }
 
-// requestCommitChanges marks as requested the parts that changed since the last applied manifests. It skips documents that have
-// also drifted, because writing them would overwrite the drift.
+// requestCommitChanges marks as requested the parts that changed since the last applied manifests. It skips parts that can only
+// be written as a whole and have also drifted, because writing them would overwrite the drift.
 func (c *classifier) requestCommitChanges() {
 	applied := c.history.Applied
 	before, recorded := applied.loadTopology(c.Cluster.Topology)
@@ -138,7 +141,7 @@ func (c *classifier) splitPlan() (diff.Plan, Report) {
 	return plan, report
 }
 
-// findDrift returns the differences of a change that no commit asked for, with the mode of their correction.
+// findDrift returns the differences of a change that no commit asked for, each marked as to be corrected or only reported.
 func (c *classifier) findDrift(change diff.Change) []Finding {
 	if change.Effect == diff.Forbid && !c.known {
 		return nil
@@ -297,8 +300,8 @@ func (c *classifier) requestConfirmations(report *Report) (confirmed []Finding) 
 	return nil
 }
 
-// newRequest returns a confirmation request whose ID covers each finding's actual value, desired value and serial. A field that
-// drifts again later therefore needs a new ID.
+// newRequest returns a confirmation request whose ID covers each finding's actual value, desired value and serial, a number that
+// is new each time the drift appears. A field that drifts again later therefore needs a new ID.
 func (c *classifier) newRequest(effect string, findings []Finding) confirm.Request {
 	var facts []string
 	for _, f := range findings {

@@ -17,8 +17,8 @@ const (
 
 // A History is a cluster's drift state, kept from one plan to the next. With an empty History, every difference is new drift.
 type History struct {
-	// Serial increases whenever the findings or the manifests change. It is a time in Unix seconds. Manifests is the digest of
-	// the manifests.
+	// Serial is a version number that increases whenever the findings (the drifted fields and resources) or the manifests change.
+	// It is a time in Unix seconds. Manifests is the digest of the manifests.
 	Serial    int64  `json:"serial,omitempty"`
 	Manifests string `json:"manifests,omitempty"`
 	// Seen are the findings of the last check.
@@ -38,11 +38,12 @@ type Occurrence struct {
 	// Recurring is set if the drift returned after repeated corrections. It stays set until the finding is gone, so that Quorate
 	// does not start fighting the other actor again later.
 	Recurring bool `json:"recurring,omitempty"`
-	// Serial is the history's serial from before the finding was recorded. Confirmation IDs use it instead of Since, because it
-	// is the same for a plan that sees the finding first and for the service that records it.
+	// Serial is the history's version number from before the finding was recorded. The ID with which a user confirms the
+	// correction is derived from it. Unlike Since, it is the same for quorate plan, which may see the finding first, and for the
+	// service that records it.
 	Serial int64 `json:"serial,omitempty"`
-	// Value is a hash of the value in AWS. Each new value gets a new Serial, so that an old ID stays invalid if an old value
-	// returns.
+	// Value is a hash of the value in AWS. When it changes, Serial is updated too, so that an earlier confirmation ID stays
+	// invalid even if the earlier value returns.
 	Value string `json:"value,omitempty"`
 }
 

@@ -18,15 +18,16 @@ type Finding struct {
 	// Path is the field; empty for the whole resource.
 	Path       string
 	Have, Want string
-	// Risk is the risk class of the correction.
+	// Risk is how disruptive the correction is, such as a tag change or a replacement of instances.
 	Risk diff.Risk
-	// Mode is the policy's mode for that risk class, or report if the drift cannot be corrected automatically.
+	// Mode says whether the drift is corrected or only reported. The cluster's policy sets it for each risk, but some drift is
+	// never corrected automatically.
 	Mode desired.DriftMode
 	Occurrence
 	// Conflicts is set if the manifests cannot be applied without overwriting this drift.
 	Conflicts bool
-	// Unmanaged is set for a resource that Quorate reports but never corrects. If that is a security group rule, Exposes lists
-	// the services that it opens. See [diff.Unmanaged].
+	// Unmanaged is set for a resource that was added outside Quorate, which reports it but never corrects it. If that is a
+	// security group rule, Exposes lists the services that it opens.
 	Unmanaged bool
 	Exposes   string
 	// Event is the call that caused the drift, or nil if that is not known.
@@ -50,13 +51,13 @@ func (f Finding) hashValue() string {
 // Blocked reports whether the finding is left uncorrected.
 func (f Finding) Blocked() bool { return f.Mode != desired.FixDrift }
 
-// AwaitsConfirmation reports whether the finding would be corrected after a confirmation.
+// AwaitsConfirmation reports whether the finding would be corrected once a user confirms that with quorate.dev/confirm.
 func (f Finding) AwaitsConfirmation() bool { return f.Blocked() && !f.Unmanaged }
 
 // missing is the Have value of a finding for a resource that does not exist.
 const missing = "missing"
 
-// A Report is the drift in a plan.
+// A Report is the drift in a plan: the differences between AWS and the manifests that no commit asked for.
 type Report struct {
 	// PreviouslyApplied is set if the manifests had been fully applied before, and no correction is confirmed. The plan then has only
 	// corrections and routine replacements.
@@ -64,8 +65,9 @@ type Report struct {
 	Findings          []Finding
 	// Blocked are the corrections that are not made.
 	Blocked []diff.Change
-	// Correct is the request to correct all blocked drift. Overwrite is the request to correct only the drift that conflicts with
-	// the manifests. Each is zero if there is nothing to confirm, or no stored record to derive an ID from.
+	// Correct is the request that a user confirms to have all blocked drift corrected. Overwrite is the request to correct only
+	// the drift that conflicts with the manifests. Each is zero if there is nothing to confirm, or no stored record to derive an
+	// ID from.
 	Correct, Overwrite confirm.Request
 	// Refused is set if correcting some drift is forbidden, which blocks the whole plan.
 	Refused bool
@@ -74,7 +76,8 @@ type Report struct {
 	// SaveError is why the history could not be saved, or "".
 	SaveError string
 
-	// pending is [Applied.Pending] once the plan proceeds.
+	// pending are the fields that Quorate is about to change on purpose. They are stored before the plan is applied, so that
+	// later reconciles do not take them for drift.
 	pending Parts
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/hosts/commitstatus"
 )
 
-// Status returns the state and the description of the drift commit status.
+// Status returns the state and the description of the commit status that reports drift: changes to AWS that no commit asked for.
 func (r Report) Status(cluster string) (commitstatus.State, string) {
 	switch {
 	case r.SaveError != "":
@@ -25,7 +25,8 @@ func (r Report) Status(cluster string) (commitstatus.State, string) {
 	return commitstatus.Pending, commitstatus.Describe(r.Condition(cluster))
 }
 
-// Condition returns the condition for a report that has findings. The most severe finding determines its code.
+// Condition summarizes the drifted fields and resources (the findings) for users. The report must have at least one. The most
+// severe finding determines its code.
 func (r Report) Condition(cluster string) condition.Condition {
 	var names, rules, services []string
 	for _, f := range r.byUrgency() {
@@ -90,7 +91,8 @@ func (r Report) Oldest() time.Time {
 	return slices.MinFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) }).Since
 }
 
-// byUrgency returns the findings sorted by urgency: exposed services, then recurring drift, then blocked drift, then the rest.
+// byUrgency returns the findings sorted by urgency: security group rules that expose a service, then drift that returns after
+// corrections, then drift that is left uncorrected, then the rest.
 func (r Report) byUrgency() []Finding {
 	rank := func(f Finding) int {
 		switch {

@@ -29,17 +29,20 @@ type Role int
 const (
 	// Preview only reads the history, as quorate plan does.
 	Preview Role = iota
-	// Operator is quorate apply. It keeps a service's record of the applied manifests, so the service sees its changes as drift.
+	// Operator is quorate apply. It does not overwrite a service's record of the applied manifests, so the service sees its
+	// changes as drift.
 	Operator
 	// Service also logs drift, finds out who caused it, and counts corrections.
 	Service
 )
 
-// A Tracker classifies one cluster's drift and updates its history, during one reconcile.
+// A Tracker finds one cluster's drift, the changes to AWS that no commit asked for, and updates its history, during one
+// reconcile.
 type Tracker struct {
 	Role  Role
 	Store Store
-	// Log receives each new finding, and Events finds its cause. Only the [Service] role needs them.
+	// Log receives each new finding (a drifted field or resource), and Events finds its cause. Only the [Service] role needs
+	// them.
 	Log    *slog.Logger
 	Events Events
 
@@ -48,8 +51,9 @@ type Tracker struct {
 	cluster desired.Cluster
 }
 
-// Evaluate runs [Classify] with the stored history, and saves the new findings. It returns an error if the history cannot be
-// read. A failure to save it goes into [Report.SaveError].
+// Evaluate compares the plan with the last applied manifests to find the drift. It returns the plan without the drift that is
+// only reported, and a report of all drift. Unless the role is [Preview], it saves the findings in the history. It returns an
+// error if the history cannot be read. A failure to save it goes into [Report.SaveError].
 func (t *Tracker) Evaluate(ctx context.Context, in Input) (plan diff.Plan, report Report, err error) {
 	if t.Role == Preview && in.Plan.Empty() {
 		return in.Plan, ReportUnmanaged(in.Plan, in.Now), nil
@@ -89,7 +93,8 @@ func (t *Tracker) logNewFindings(findings []Finding) {
 	}
 }
 
-// RecordStart saves the evaluated manifests and their pending parts. It must be called before the plan is applied.
+// RecordStart saves the manifests of the last Evaluate call, and the fields that are about to change, so that those are not taken
+// for drift later. It must be called before the plan is applied.
 func (t *Tracker) RecordStart(ctx context.Context, report Report, now time.Time) error {
 	return t.saveApplied(ctx, Applied{Done: report.PreviouslyApplied, Pending: report.pending}, now)
 }
@@ -135,7 +140,8 @@ func (t *Tracker) RecordDeletion(ctx context.Context) (err error) {
 	return t.save(ctx, next)
 }
 
-// RecordCorrections records a correction for each unblocked finding whose resource is in done. Only the [Service] role does so.
+// RecordCorrections records a correction for each finding that the plan corrects and whose resource is in done, so that drift
+// that keeps returning is noticed. Only the [Service] role does so.
 func (t *Tracker) RecordCorrections(ctx context.Context, report Report, done []topology.Ref, now time.Time) error {
 	if t.Role != Service {
 		return nil

@@ -16,16 +16,17 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// A Checker records and checks the identities of clusters.
+// A Checker records and checks the identities of clusters: the account, region, VPC and etcd volumes that each had when it was
+// last observed.
 type Checker struct {
 	// Account returns the ID of the AWS account that the credentials belong to.
 	Account func(ctx context.Context) (string, error)
-	// IsResourceGone requests a resource by its ID, and reports whether it no longer exists; see [actual.IsResourceGone].
+	// IsResourceGone requests a resource by its ID, and reports whether it no longer exists.
 	IsResourceGone func(ctx context.Context, id string) (bool, error)
 	// Stores opens kops state stores. Store opens the cluster's folder of Quorate's state.
 	Stores kopsstore.Opener
 	Store  func(context.Context, desired.Cluster) (*state.Store, error)
-	// ManagedClaims returns the claims of the service's other clusters. It is nil for a command.
+	// ManagedClaims returns the stores, names and resources that the service's other clusters use. It is nil for a command.
 	ManagedClaims func() []desired.Claims
 	// AuditedIdentity returns the identity from the audit log. It is nil for a command without a repository.
 	AuditedIdentity func(ctx context.Context, cluster string) (Identity, error)
@@ -51,11 +52,12 @@ type Loss struct {
 	IDs []string
 	// Deleted is set if AWS has confirmed that they are gone. Otherwise the account, the region or the VPC has changed.
 	Deleted bool
-	// Effect describes what accepting the loss does; see [confirm.Request.Effect].
+	// Effect describes to the user what accepting the loss does.
 	Effect string
 }
 
-// ConfirmLoss returns the confirmation request for a loss. The loss is accepted if the request is confirmed.
+// ConfirmLoss returns the request that a user confirms, with quorate.dev/confirm, to accept a loss. Its Confirmed field says
+// whether the user has done so.
 type ConfirmLoss func(Loss) confirm.Request
 
 // DeletionBegan reports whether an earlier reconcile was allowed to delete the cluster.
@@ -99,8 +101,9 @@ func (k *Checker) Check(ctx context.Context, c desired.Cluster, state actual.Sta
 	return r, err
 }
 
-// Verify is [Checker.Check] for a cluster that was observed without its manifests. intact reports whether it may be repaired: it
-// has all its recorded etcd volumes, and its deletion has not started.
+// Verify compares a cluster that was observed without its manifests with its recorded identity. It returns an error for another
+// account or region. intact reports whether it may be repaired: it has all its recorded etcd volumes, and its deletion has not
+// started.
 func (k *Checker) Verify(ctx context.Context, c desired.Cluster, state actual.State) (intact bool, err error) {
 	account, err := k.Account(ctx)
 	if err != nil {

@@ -17,10 +17,12 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// SettingsDocument holds the last accepted [desired.Settings], in the cluster's folder of Quorate's state.
+// SettingsDocument holds the settings of the last manifests that were allowed to proceed, in the cluster's folder of Quorate's
+// state.
 const SettingsDocument = "settings.json"
 
-// A Survey is what the state stores show about a cluster's claims.
+// A Survey is what the state stores show about a cluster's claims. A claim is a store, name or AWS resource that the cluster's
+// manifests use, and that other clusters may not use unless it is shared.
 type Survey struct {
 	// New are the claims that the manifests in the cluster's state store do not make yet.
 	New []desired.Claim
@@ -42,8 +44,8 @@ func (k *Checker) CheckClaims(ctx context.Context, c desired.Cluster) error {
 	return survey.Check(c, managed)
 }
 
-// Check is [Checker.CheckClaims] without I/O. managed are the claims of the service's clusters. The error names the other cluster
-// only if it is one of those.
+// Check returns an error if one of the cluster's new claims belongs to another cluster. It does no I/O. managed are the claims of
+// the service's clusters. The error names the other cluster only if it is one of those.
 func (s Survey) Check(c desired.Cluster, managed []desired.Claims) error {
 	conflict, found := desired.FindConflict(c.Name, s.New, slices.Concat(managed, s.OtherClaimants))
 	if !found {
@@ -177,9 +179,9 @@ func (k *Checker) readClaims(ctx context.Context, folder string, withGroups bool
 	return desired.Claims{}, nil
 }
 
-// completeHolder returns the zero value if holder overlaps none of the claims. Otherwise it adds what Quorate has recorded about
-// the holder: what it shares, and whether it was deleted, which frees all its claims except stores. If those records cannot be
-// read, nothing is shared or freed.
+// completeHolder returns the zero value if holder, the claims of the other cluster in folder, overlaps none of claims. Otherwise
+// it adds what Quorate has recorded about the holder: what it shares, and whether it was deleted, which frees all its claims
+// except stores. If those records cannot be read, nothing is shared or freed.
 func (k *Checker) completeHolder(ctx context.Context, c desired.Cluster, folder string, holder desired.Claims, claims []desired.Claim) desired.Claims {
 	if !slices.ContainsFunc(claims, func(claim desired.Claim) bool { return slices.ContainsFunc(holder.Items, claim.Overlaps) }) {
 		return desired.Claims{}

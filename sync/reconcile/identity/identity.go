@@ -32,15 +32,16 @@ type Identity struct {
 	VPC     string `json:"vpc,omitempty"`
 	// Volumes are the IDs of the etcd volumes, by name.
 	Volumes map[string]string `json:"volumes,omitempty"`
-	// Network has the IDs of the resources that AWS would create twice; see [duplicableKinds].
+	// Network has the IDs of the resources that AWS would create a second time instead of rejecting the request, such as NAT
+	// gateways.
 	Network map[topology.Ref]string `json:"network,omitempty"`
 	// Created are the resources that Quorate has created and that AWS has not shown yet.
 	Created creation.Log `json:"created,omitempty"`
 	// Deleting is set while the cluster is being deleted. Missing resources then do not count as lost, and are recreated if the
 	// deletion is reverted.
 	Deleting bool `json:"deleting,omitempty"`
-	// Recreated is set if an earlier cluster of this name was deleted or given up, and no volume has been observed since. The
-	// etcd files in the state store then belong to the earlier cluster.
+	// Recreated is set if an earlier cluster of this name was deleted, or a user confirmed the loss of its VPC, and no volume has
+	// been observed since. The etcd files in the state store then belong to the earlier cluster.
 	Recreated bool `json:"recreated,omitempty"`
 }
 

@@ -14,11 +14,13 @@ import (
 	"github.com/quorate/quorate/topology"
 )
 
-// document is the name of the record in the cluster's folder of the state store.
+// document is the name of the record of a cluster's identity (its account, region, VPC and etcd volumes) in the cluster's folder
+// of the state store.
 const document = "identity.json"
 
-// Save records the identity that a check found. It writes nothing if the identity is unchanged, or if the check refused
-// something. A deletion or an accepted loss is recorded only if the plan proceeds.
+// Save records the identity that a check found. It writes nothing if the identity is unchanged, or if the check refused to
+// recreate a lost resource. A deletion, or a loss that a user has confirmed, is recorded only if the plan is about to be applied
+// (proceeds).
 func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceeds bool) error {
 	givesUp := c.Policy.Deletion || len(r.GivenUp) > 0
 	if r.known == nil || len(r.Refused) > 0 {
@@ -40,14 +42,16 @@ func (k *Checker) Save(ctx context.Context, c desired.Cluster, r Result, proceed
 	})
 }
 
-// PruneCreated copies into the result the recorded creations that AWS does not show yet. now is when the observation started.
+// PruneCreated copies into the result the resources that Quorate has recorded as created, but that AWS does not show yet. now is
+// when the observation started.
 func (r *Result) PruneCreated(shown topology.Topology, now time.Time) {
 	if r.known != nil && r.known.stored != nil {
 		r.Identity.Created = r.known.stored.Created.Prune(shown, now)
 	}
 }
 
-// SaveCreated merges changes into the recorded creations.
+// SaveCreated merges changes into the stored list of resources that Quorate has just created, so that they are not created again
+// while AWS reads lag.
 func (k *Checker) SaveCreated(ctx context.Context, c desired.Cluster, changes creation.Log) error {
 	store, err := k.Store(ctx, c)
 	if err != nil {

@@ -150,7 +150,8 @@ func (l *Lease) acquire(ctx context.Context) error {
 	}
 }
 
-// takeOver replaces the previous holder's record with ours. It also computes how long to wait for that holder's writes to settle.
+// takeOver replaces the previous holder's record with ours. It also computes how long to wait for that holder's writes to settle,
+// meaning to become visible in AWS.
 func (l *Lease) takeOver(ctx context.Context, previous Record, tag string) error {
 	if l.claim.Admit != nil {
 		if err := l.claim.Admit(ctx, previous); err != nil {

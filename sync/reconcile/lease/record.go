@@ -15,7 +15,8 @@ type Holder struct {
 	Service string `json:"service"`
 	Host    string `json:"host"`
 	Process int    `json:"process"`
-	// Web and Webhooks are the addresses at which other replicas can reach a leader. They are empty if it does not listen.
+	// Web and Webhooks are the addresses at which other replicas can reach the leader, the service's active replica. They are
+	// empty if it does not listen.
 	Web      string `json:"web,omitempty"`
 	Webhooks string `json:"webhooks,omitempty"`
 	// Secret authenticates other replicas to a leader. Only those who can read the state store know it.
@@ -39,7 +40,7 @@ type Record struct {
 	Source string `json:"source,omitempty"`
 	// Seconds is the lease duration.
 	Seconds float64 `json:"seconds"`
-	// Parent is the ID of the parent lease; see [Claim.Parent].
+	// Parent is the ID of the leader's own lease, under which a service took this one. It is empty for a command.
 	Parent string `json:"parent,omitempty"`
 	// Released is set if the lease was released. Settled is set if all of the holder's writes were visible in AWS by then.
 	Released bool `json:"released,omitempty"`

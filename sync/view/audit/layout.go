@@ -99,7 +99,8 @@ func readRecord(t Tree, name string) (hashedRecord, error) {
 	return hashedRecord{r, sha256Hex([]byte(text))}, nil
 }
 
-// readLastLink returns the link in last.json, or nil if that file is missing or damaged.
+// readLastLink returns the cluster, sequence number and hash of the newest record from last.json, or nil if that file is
+// missing or damaged.
 func readLastLink(t Tree) (*Link, error) {
 	data, err := t.Read(lastFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -119,8 +120,9 @@ func readLastLink(t Tree) (*Link, error) {
 // response was lost, and other writers may have added records in between.
 const duplicateSearchDepth = 2 * maxRecordsPerPush
 
-// appendRecord chains r to the cluster's newest record and writes it to the tree. If a recent record has the same ID, it returns
-// that one instead. lastPushed is the cluster's newest record that this service wrote, or zero.
+// appendRecord writes r to the tree with the next sequence number and the hash of the cluster's newest record. If a recent
+// record has the same ID, it returns that one instead. lastPushed is the cluster's newest record that this service wrote, or
+// zero.
 func appendRecord(t Tree, r Record, lastPushed Link) (hashedRecord, error) {
 	latest, err := readLatestRecord(t, r.Cluster)
 	if err != nil {

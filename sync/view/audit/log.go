@@ -31,6 +31,7 @@ type Recorder interface {
 	Interrupt(ctx context.Context, cluster, reason string) error
 	// Flush pushes the records that are still queued.
 	Flush(ctx context.Context) error
+	// Changes counts the distinct resources that were changed to apply the commits to the cluster.
 	Changes(ctx context.Context, cluster string, commits ...string) (int, error)
 }
 
@@ -38,12 +39,14 @@ type Recorder interface {
 type Config struct {
 	// State stores the records that have not been pushed yet.
 	State *state.Document
-	// Write atomically updates Ref on the remote. It may call change several times. gitrepo.Repo.WriteNotes implements it.
+	// Write atomically updates the audit log's Git notes ref on the remote. It may call change several times.
+	// gitrepo.Repo.WriteNotes implements it.
 	Write func(ctx context.Context, change func(Tree) error) error
 	// Window, if set, batches pushes while many clusters are writing. Their records are saved at once, and pushed by
 	// [Log.Flush].
 	Window *batch.Window
-	// Version is Quorate's version, and Holder is this replica's name as a lease holder. Both are copied into each record.
+	// Version is Quorate's version, and Holder is the name under which this replica takes the lease (the lock) of a cluster.
+	// Both are copied into each record.
 	Version, Holder string
 	// OnTampered is called when a record that this service pushed turns out to be deleted or edited.
 	OnTampered func(Finding)
@@ -62,8 +65,8 @@ type Log struct {
 	pushMu sync.Mutex // one push at a time
 }
 
-// Open loads the spool that an earlier process saved. Each reconcile that was still in progress becomes an Interrupted record,
-// because any of its steps may have happened.
+// Open loads the spool, the queue of unpushed records, that an earlier process saved. Each reconcile that was still in
+// progress becomes an Interrupted record, because any of its steps may have happened.
 func Open(cfg Config) (*Log, error) {
 	cfg.Log = cmp.Or(cfg.Log, slog.Default())
 	if cfg.OnPush == nil {
@@ -123,7 +126,8 @@ func (l *Log) isInProgress(cluster string) bool {
 	return begun
 }
 
-// Push calls [Log.Flush] after a record of the cluster was queued, unless [Config.Window] defers the push to the next batch.
+// Push pushes all queued records to Git, unless so many clusters are writing that the push waits for the next batch. Call it
+// after a record of the cluster was queued.
 func (l *Log) Push(ctx context.Context, cluster string) error {
 	if l.cfg.Window.Collect(cluster) {
 		return nil
@@ -215,8 +219,9 @@ func (l *Log) Identity(ctx context.Context, cluster string) (Identity, error) {
 	return identity, nil
 }
 
-// Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's latest.
-// It includes records that are not pushed yet. It excludes refusals, repairs and maintenance.
+// Changes counts the distinct resources that any replica changed to apply the given commits, which must be the cluster's
+// latest. It includes records that are not pushed yet. It excludes refused changes, repairs, and other work that no commit
+// requested.
 func (l *Log) Changes(ctx context.Context, cluster string, commits ...string) (int, error) {
 	l.mu.Lock()
 	all := slices.Clone(l.spool.Backlog) // read first, because a concurrent push moves records from the backlog to the notes
@@ -264,8 +269,8 @@ func (r Record) validateClusterAndCommit() error {
 	return nil
 }
 
-// isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same fingerprint as the
-// cluster's previous reconcile.
+// isRepeatedRefusal reports whether a reconcile never called Begin, changed nothing, and has the same content, apart from IDs
+// and times, as the cluster's previous reconcile.
 func (l *Log) isRepeatedRefusal(r Record) bool {
 	r = l.withDefaults(r)
 	l.mu.Lock()
@@ -342,8 +347,8 @@ func (l *Log) pushBatch(ctx context.Context, records []Record) error {
 	return l.markPushed(sent)
 }
 
-// appendRecords appends each record to its cluster's chain in the tree. tampered has a finding for each cluster whose last
-// pushed record, according to heads, is missing or was edited.
+// appendRecords appends each record to its cluster's hash chain in the tree. tampered has a finding for each cluster whose
+// last pushed record, according to heads, is missing or was edited.
 func appendRecords(t Tree, records []Record, heads map[string]clusterHead) (sent []hashedRecord, tampered []Finding, err error) {
 	heads = maps.Clone(heads)
 	for _, r := range records {

@@ -18,7 +18,7 @@ type ReadTree interface {
 	Note(commit string) (string, error)
 }
 
-// Load reads the whole audit trail from a notes ref.
+// Load reads the whole audit trail, all record files and the notes of all commits, from a notes ref.
 func Load(t ReadTree) (Trail, error) {
 	trail := Trail{Files: map[string][]byte{}, Notes: map[string]string{}}
 	if err := trail.loadFiles(t, Root); err != nil {
@@ -76,8 +76,8 @@ func (t Trail) Records() []Record {
 	return all
 }
 
-// Heads returns a link to the newest record of each cluster, sorted by cluster. An operator who stores these links elsewhere can
-// later detect that the whole trail was rewritten.
+// Heads returns the sequence number and hash of each cluster's newest record, sorted by cluster. An operator who stores them
+// elsewhere can later detect that the whole trail was rewritten.
 func (t Trail) Heads() []Link {
 	v := verifier{trail: t, chains: map[string][]hashedRecord{}, byLink: map[Link]hashedRecord{}}
 	v.decodeRecords()

@@ -44,13 +44,13 @@ const (
 	Noticed Result = "noticed"
 	// Command is not about a reconcile. It records that a user paused, resumed, approved or requested a rolling update.
 	Command Result = "command"
-	// StatusChanged is not about a reconcile. It records a change of the cluster's health or sync state. The record's Reason
-	// begins with the kind of the event.
+	// StatusChanged is not about a reconcile. It records a change in the cluster's health, or in whether AWS matches its
+	// manifests. The record's Reason begins with the kind of the event.
 	StatusChanged Result = "status"
 )
 
-// A Record describes what one reconcile did, or the result of a rollout. It contains names, digests, counts and messages. Values
-// from a manifest appear only in the headline of a rollout.
+// A Record describes what one reconcile did, or the result of a rollout. It contains names, digests, counts and messages.
+// Values from a manifest appear only in the one-line summary of a rollout.
 type Record struct {
 	Format int `json:"format"`
 	// ID identifies the reconcile. It makes writing a record idempotent.
@@ -63,8 +63,8 @@ type Record struct {
 	// After links to the record that was written just before this one, for any cluster.
 	After *Link `json:"after,omitempty"`
 
-	// Rollout is the ID of the rollout that the record belongs to, if any. The record with the rollout's result has a Summary
-	// and no steps.
+	// Rollout is the ID of the rollout (the reconciles that apply one version of the manifests) that the record belongs to, if
+	// any. The record with the rollout's result has a Summary and no steps.
 	Rollout string   `json:"rollout,omitempty"`
 	Summary *Summary `json:"summary,omitempty"`
 
@@ -72,9 +72,10 @@ type Record struct {
 	Author      string `json:"author,omitempty"`
 	PullRequest string `json:"pullRequest,omitempty"`
 	Approver    string `json:"approver,omitempty"`
-	// Override says who overrode the repository's rules, and why.
+	// Override says who overrode the approval rules in quorate.yaml, and why.
 	Override string `json:"override,omitempty"`
-	// PreflightOverridden lists the first few preflight refusals that the commit overrode.
+	// PreflightOverridden lists the first few checks that failed before the change was applied, and that a user overrode with
+	// a confirmation.
 	PreflightOverridden string `json:"preflightOverridden,omitempty"`
 	// Trigger is why the reconcile ran: poll, webhook, drift, retry, …
 	Trigger string `json:"trigger,omitempty"`
@@ -91,7 +92,7 @@ type Record struct {
 
 	Result Result    `json:"result"`
 	Reason string    `json:"reason,omitempty"` // a sentence; set for every result except Changed
-	Code   string    `json:"code,omitempty"`   // condition code of Reason; see docs/reference/conditions.md
+	Code   string    `json:"code,omitempty"`   // identifier of Reason, such as RollHalted; see docs/reference/conditions.md
 	Began  time.Time `json:"began"`
 	Ended  time.Time `json:"ended"`
 	// Steps are the steps that started. StepsBehind counts the later steps that did not start. Omitted counts the steps that were
@@ -101,7 +102,7 @@ type Record struct {
 	Omitted     int    `json:"stepsOmitted,omitempty"`
 
 	Version string `json:"version,omitempty"` // version of Quorate
-	Holder  string `json:"holder,omitempty"`  // holder of the cluster's lease
+	Holder  string `json:"holder,omitempty"`  // replica that had the cluster's lock
 }
 
 // An Identity is the AWS account, region and VPC of a cluster. It is empty once the cluster's deletion has been requested.
@@ -127,7 +128,8 @@ type Step struct {
 	MoreRequests int       `json:"requestsOmitted,omitempty"`
 }
 
-// Quorum is the decision of the quorum gate for one etcd cluster, with the member counts that it was based on.
+// Quorum is Quorate's decision whether one etcd cluster keeps its quorum if a control-plane node is taken out of service, with
+// the member counts that it was based on.
 type Quorum struct {
 	Cluster      string `json:"etcd"`
 	Answer       string `json:"answer"`

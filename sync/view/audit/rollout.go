@@ -5,7 +5,9 @@ import (
 	"slices"
 )
 
-// The results of a rollout. They equal the states of the same names in sync/view/rollouts, which package sync converts to a Result.
+// The results of a rollout, which applies one version of a cluster's manifests over several reconciles. Halted means that it
+// stopped because it made something unhealthy, and Superseded that a later commit replaced it. They equal the states of the
+// same names in sync/view/rollouts, which package sync converts to a Result.
 const (
 	Succeeded  Result = "succeeded"
 	Halted     Result = "halted"
@@ -16,7 +18,7 @@ const (
 
 // A Summary describes a finished rollout. Only the record with the rollout's result has one.
 type Summary struct {
-	// Change is the headline of the rollout's plan.
+	// Change is the one-line summary of the rollout's plan.
 	Change string `json:"change"`
 	// Instances is the number of instances to replace, and Replaced the number that were replaced.
 	Instances int `json:"instances"`

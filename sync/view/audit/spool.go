@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// The backlog grows while the repository rejects pushes, and must stay small enough to be read in one request.
+// The backlog of unpushed audit records grows while the repository rejects pushes, and must stay small enough to be read in
+// one request.
 const (
 	// maxBacklogSteps limits the steps of all queued records, in bytes of JSON. Older records keep only their step count.
 	maxBacklogSteps = 1 << 20
@@ -15,7 +16,7 @@ const (
 	maxBacklog = 1000
 )
 
-// spool is the state document of a [Log]. It holds the records that have not been pushed yet.
+// spool is what a [Log] saves in the state store. It holds the audit records that have not been pushed yet.
 type spool struct {
 	// InProgress has the running reconcile of each cluster.
 	InProgress map[string]Record `json:"inProgress"`
@@ -28,7 +29,8 @@ type spool struct {
 // clusterHead is what this service remembers of a cluster's newest record.
 type clusterHead struct {
 	Link Link `json:"link"`
-	// Fingerprint is [Record.fingerprint] of the cluster's latest reconcile, to recognize a repeated refusal.
+	// Fingerprint is a hash of the cluster's latest reconcile without its IDs and times, so that a reconcile that refuses the
+	// same change again is not recorded twice.
 	Fingerprint string `json:"fingerprint"`
 }
 

@@ -12,7 +12,7 @@ import (
 
 // A Trail is the audit trail as read from a clone of the repository.
 type Trail struct {
-	// Files are the files below Root, by path.
+	// Files are the files in the audit folder of the notes ref, by path.
 	Files map[string][]byte
 	// Notes are the texts of the Git notes, by commit hash.
 	Notes map[string]string
@@ -137,8 +137,8 @@ func (v *verifier) reportGap(cluster string, from, to int) {
 	}
 }
 
-// checkTimes reports a record that ends before it begins, and reconciles of two lease holders that overlap. An overlap means
-// that two services worked on the cluster at once, each with its own lease.
+// checkTimes reports a record that ends before it begins, and overlapping reconciles by two different replicas. An overlap
+// means that two services worked on the cluster at once, although a lock should allow only one.
 func (v *verifier) checkTimes(previous, w hashedRecord) {
 	if w.Ended.Before(w.Began) {
 		v.addFinding(w.Cluster, w.Sequence, "record %d of %s ended before it began", w.Sequence, w.Cluster)
@@ -149,8 +149,9 @@ func (v *verifier) checkTimes(previous, w hashedRecord) {
 	}
 }
 
-// checkGlobalChain checks the After links, which form one chain through the records of all clusters. They reveal that a
-// cluster's newest records were deleted, as soon as any cluster has a later record.
+// checkGlobalChain checks the After links, by which each record names the one written just before it for any cluster. They
+// must form a single chain. They reveal that a cluster's newest records were deleted, as soon as any cluster has a later
+// record.
 func (v *verifier) checkGlobalChain() {
 	successors := map[Link]hashedRecord{}
 	firstRecords := 0

@@ -55,7 +55,8 @@ type Metrics struct {
 // A Spool is a queue of commit statuses that have not been posted to the Git host yet.
 type Spool interface{ Len() int }
 
-// reconcileBuckets are in seconds. A reconcile without changes takes one or two, and no reconcile waits for instances.
+// reconcileBuckets are in seconds. A reconcile without changes takes one or two seconds, and no reconcile waits for instances
+// to boot.
 var reconcileBuckets = []float64{0.5, 1, 2, 5, 10, 20, 60, 120, 300, 900}
 
 // New creates and registers all metrics, including those of the process and the Go runtime.
@@ -190,7 +191,8 @@ func (m *Metrics) SetUnpushedAuditRecords(repository string, records int) {
 	m.unpushedRecords.WithLabelValues(repository).Set(float64(records))
 }
 
-// RecordNotification counts a notification to a service such as "slack". sent is false if Quorate gave up on it.
+// RecordNotification counts a notification to a service such as "slack". sent is false if Quorate dropped it after a permanent
+// rejection or too many retries.
 func (m *Metrics) RecordNotification(service string, sent bool) {
 	outcome := "sent"
 	if !sent {

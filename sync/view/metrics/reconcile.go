@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// SetStatus updates the gauges for a cluster's health, sync state and etcd quorum.
+// SetStatus updates the gauges for a cluster's health, its sync state (whether AWS matches the manifests) and its etcd quorum.
 func (m *Metrics) SetStatus(s status.Status) {
 	for _, state := range health.States() {
 		m.health.WithLabelValues(s.Name, string(state)).Set(boolToFloat(state == s.Health.State))

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// Kind is why a notification is sent: a [status.EventKind], [Started] or [Finished].
+// Kind is why a notification is sent: a cluster has a new problem or has recovered, or a rollout has started or finished.
 type Kind = status.EventKind
 
 // runbookURL is the on-call guide, to which every notification links.
@@ -38,11 +38,11 @@ type queuedNotice struct {
 	Queued time.Time `json:"queuedAt"`
 }
 
-// savedState is the state document of a [Notifier]. Incidents and queued notices are saved in one write, so that a crash cannot
-// mark an incident as notified and lose its notice.
+// savedState is what a [Notifier] keeps across restarts. The clusters' unresolved problems and the queued notices are saved in
+// one write, so that a crash cannot mark a problem as notified and lose its notice.
 type savedState struct {
 	Clusters map[string]status.Incidents `json:"clusters"`
-	Outbox   map[string][]queuedNotice   `json:"outbox"` // by outboxKey
+	Outbox   map[string][]queuedNotice   `json:"outbox"` // by receiver, such as "slack 1"
 }
 
 // loadState reads the state that an earlier process saved. It discards a damaged document, so notifications may be repeated.

@@ -43,7 +43,7 @@ var ErrRefused = errors.New("refused")
 // Config configures a [Notifier].
 type Config struct {
 	Receivers []Receiver
-	// State stores the open incidents and the undelivered notices across restarts.
+	// State stores each cluster's unresolved problems (its open incidents) and the undelivered notifications across restarts.
 	State *state.Document
 	// PageURL, if set, returns the URL of the web UI's page for a cluster and a commit.
 	PageURL func(cluster, commit string) string
@@ -78,8 +78,8 @@ func New(c Config) *Notifier {
 	return &Notifier{cfg: c, wake: make(chan struct{}, 1), saved: restored}
 }
 
-// Observe must be called with every new status of a cluster. It queues a notice for each resulting event, and returns the
-// events. It saves the queue, but does not wait for delivery.
+// Observe must be called with every new status of a cluster. It queues a notification for each event that the status reveals,
+// such as a new problem or a recovery, and returns the events. It saves the queue, but does not wait for delivery.
 func (n *Notifier) Observe(s status.Status) []status.Event {
 	var halted Rollout
 	if s.Operation.Halted && n.cfg.Rollout != nil {

@@ -6,7 +6,8 @@ import (
 	"github.com/quorate/quorate/sync/view/rollouts"
 )
 
-// The kinds for the start and the end of a rollout. A rollout that halts gets [status.EventHalted] instead of Finished.
+// The kinds of notification for the start and the end of a rollout, which applies one version of a cluster's manifests. A
+// rollout that stops because it made something unhealthy gets [status.EventHalted] instead of Finished.
 const (
 	Started  Kind = "started"
 	Finished Kind = "finished"

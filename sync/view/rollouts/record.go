@@ -20,7 +20,8 @@ type State string
 
 // The states.
 const (
-	// Waiting means that the rollout has not started. It waits for a window, an earlier environment or its turn.
+	// Waiting means that the rollout has not started. It waits for a maintenance window, for an earlier environment such as
+	// staging, or for other clusters to finish.
 	Waiting    State = "waiting"
 	InProgress State = "in progress"
 	Paused     State = "paused"
@@ -37,19 +38,21 @@ const (
 type Record struct {
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
-	// Digest is desired.Cluster.Digest of the manifests, and Commit the last commit of the branch that changed them.
+	// Digest is a hash of the manifests, and Commit the last commit of the branch that changed them.
 	Digest string `json:"manifestDigest"`
 	Commit string `json:"commit"`
 	Author string `json:"author,omitempty"`
 	// PullRequest is zero for a direct push, for maintenance, and until the Git host has identified the pull request.
 	PullRequest PullRequest `json:"pullRequest,omitzero"`
-	// Approvers is a list of user names, separated by commas. Override is the reason for overriding the rules.
+	// Approvers is a list of user names, separated by commas. Override is the reason for overriding the approval rules in
+	// quorate.yaml.
 	Approvers string `json:"approvers,omitempty"`
 	Override  string `json:"override,omitempty"`
 	// Maintenance is set if the rollout replaces instances although the manifests did not change.
 	Maintenance bool `json:"maintenance,omitempty"`
 
-	// Change is the headline of the first plan. Summary and Diff are its details, and are dropped when the next rollout begins.
+	// Change is the one-line summary of the rollout's first plan. Summary and Diff are its details, and are dropped when the
+	// next rollout begins.
 	Change  string       `json:"change"`
 	Summary []render.Row `json:"summary,omitempty"`
 	Diff    []DiffLine   `json:"diff,omitempty"`
@@ -70,7 +73,8 @@ type Record struct {
 	Remaining []string `json:"remaining,omitempty"`
 	// Removes is set if the instances are terminated without replacement.
 	Removes bool `json:"removes,omitempty"`
-	// LowestQuorum is zero unless instances are replaced and etcd was observed.
+	// LowestQuorum has the etcd member counts from when the rollout was closest to losing quorum. It is zero unless instances
+	// are replaced and etcd was observed.
 	LowestQuorum Quorum `json:"lowestQuorum,omitzero"`
 	// Rollbacks names the Auto Scaling groups that were rolled back.
 	Rollbacks []string `json:"rollbacks,omitempty"`
@@ -92,7 +96,7 @@ type DiffLine struct {
 	New      string `json:"new,omitempty"`
 }
 
-// A Reason is a condition with the wording that it had when it first appeared.
+// A Reason is why a rollout waits or has failed, in the wording that it had when it first appeared.
 type Reason struct {
 	Code    condition.Code `json:"code,omitempty"`
 	About   string         `json:"about,omitempty"`
@@ -108,7 +112,8 @@ type Quorum struct {
 
 func (q Quorum) String() string { return fmt.Sprintf("%d of %d", q.Healthy, q.Members) }
 
-// Published records which outputs have been written, so that the next leader writes the missing ones and repeats none.
+// Published records which outputs have been written, so that a replica that takes over writes the missing ones and repeats
+// none.
 type Published struct {
 	// Start is set after the start notification, End after the result's notification and audit record, and Comment after the
 	// final comment on the pull request.

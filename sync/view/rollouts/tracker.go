@@ -17,8 +17,9 @@ import (
 // maxRecords is the number of records that are saved for each cluster. The audit log has the older ones.
 const maxRecords = 5
 
-// A Tracker holds the records of one repository's clusters. It is safe for concurrent use, provided that each cluster is
-// reconciled by one goroutine at a time.
+// A Tracker holds the rollout records of one repository's clusters. A rollout applies one version of a cluster's manifests,
+// and its record is open until it has a result. It is safe for concurrent use, provided that each cluster is reconciled by one
+// goroutine at a time.
 type Tracker struct {
 	doc      *state.Document
 	log      *slog.Logger
@@ -29,8 +30,8 @@ type Tracker struct {
 	clusters map[string][]Record
 }
 
-// Open loads the records that earlier leaders saved. A damaged document is logged and replaced. onChange is called with a
-// cluster's records after each change, newest first. It must not call the tracker.
+// Open loads the records that this or another replica saved earlier. A damaged document is logged and replaced. onChange is
+// called with a cluster's records after each change, newest first. It must not call the tracker.
 func Open(doc *state.Document, log *slog.Logger, onChange func(cluster string, records []Record)) *Tracker {
 	t := &Tracker{doc: doc, log: log, onChange: onChange}
 	if err := doc.Load(&t.clusters); err != nil {
@@ -52,7 +53,8 @@ type Target struct {
 	LastChange func() (commit, author string)
 }
 
-// Start is called before a reconcile changes anything. It opens a record if the plan begins a rollout.
+// Start must be called with a reconcile's status before the reconcile changes anything. It opens a record if the plan begins a
+// rollout.
 func (t *Tracker) Start(target Target, s status.Status) {
 	now := currentTime()
 	t.modifyOpen(target, s, now, func(r *Record) {
@@ -66,7 +68,7 @@ func (t *Tracker) Start(target Target, s status.Status) {
 }
 
 // Update must be called with the status after every reconcile. It opens, updates or ends the cluster's record, and reopens a
-// halted rollout that has resumed.
+// halted rollout (one that stopped because it made something unhealthy) that has resumed.
 func (t *Tracker) Update(target Target, s status.Status) {
 	if s.Reconcile.Outcome == status.OutcomeLocked {
 		return

@@ -85,7 +85,8 @@ func (r *Record) addPlan(s status.Status) {
 	r.countInstances(s)
 }
 
-// addApproval sets the approvers, the override and the pull request. Empty values do not overwrite known ones.
+// addApproval sets the approvers, the reason for overriding the approval rules, and the pull request. Empty values do not
+// overwrite known ones.
 func (r *Record) addApproval(approval status.Approval) {
 	r.Approvers = shortenText(cmp.Or(approval.Approvers, r.Approvers))
 	r.Override = shortenText(cmp.Or(approval.Override, r.Override))
@@ -153,8 +154,8 @@ func (r *Record) trackLowestQuorum(q Quorum) {
 	}
 }
 
-// applyStatus updates an open record from the status after a reconcile. It ends the record if the rollout has succeeded, or has
-// halted and has nothing left to roll back.
+// applyStatus updates an open record from the status after a reconcile. It ends the record if the rollout has succeeded, or
+// has halted (stopped because it made something unhealthy) and has nothing left to roll back.
 func (r *Record) applyStatus(s status.Status, now time.Time) {
 	before := *r
 	r.addPlan(s)

@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/sync/status"
 )
 
-// CommitStatus returns the state and description to post for a commit. The state is failure if a user must fix something, error
-// if the problem is in AWS or the cluster, and pending if waiting will resolve it. waited is how long the cluster has had the
-// same condition.
+// CommitStatus returns the state and description to post for a commit. The state is failure if a user must fix something,
+// error if the problem is in AWS or the cluster, and pending if waiting will resolve it. waited is how long the cluster has
+// been waiting for the same reason.
 func CommitStatus(s status.Status, waited time.Duration) (commitstatus.State, string) {
 	why := s.SyncReason()
 	r := s.Reconcile
@@ -52,8 +52,9 @@ func omittableTexts(s status.Status) []string {
 	return []string{"." + s.Name}
 }
 
-// shouldReportOutage reports whether the commit status should say that the cluster is unexpectedly down. A condition that the
-// author or a reviewer must resolve takes precedence, as do a stuck reconcile, a pause and a restore.
+// shouldReportOutage reports whether the commit status should say that the cluster is unexpectedly down. A problem that the
+// author or a reviewer must resolve takes precedence. So do a pause, an etcd restore, and a state in which Quorate can do no
+// more, such as a rollout that stopped after a failure.
 func shouldReportOutage(s status.Status) bool {
 	if s.Health.State != health.Down || s.Health.Expected {
 		return false
@@ -75,6 +76,8 @@ func describeSuccess(s status.Status) string {
 	return fmt.Sprintf("%s; health is %s, see quorate check", s.Summary, s.Health.State)
 }
 
+// upgradeStepPrefix returns a text such as "upgrade step 1 of 2, to 1.35.4: " during a Kubernetes upgrade over several minor
+// versions, and otherwise "".
 func upgradeStepPrefix(s status.Status) string {
 	if s.Operation.UpgradeStep == "" {
 		return ""

@@ -41,8 +41,8 @@ func Line(s status.Status) string {
 	return printable.Line(line)
 }
 
-// Reason returns the cause of the most important condition, or the notices if there is no condition. A queued restore is listed
-// first.
+// Reason returns the cause of the cluster's most important problem or wait, or its informational notices if there is none. An
+// etcd restore that waits to begin is listed first.
 func Reason(s status.Status) string {
 	var parts []string
 	if restore := s.Operation.Restore; restore.Code == condition.RestoreWaits {
@@ -58,8 +58,8 @@ func Reason(s status.Status) string {
 	return strings.Join(parts, "; ")
 }
 
-// describeMissingService returns an extra warning if no service runs for the cluster and why is about something else. Without a
-// service, nothing repairs or reports that other problem.
+// describeMissingService returns an extra warning if no Quorate service runs for the cluster and why is about something else.
+// Without a service, nothing repairs or reports that other problem.
 func describeMissingService(s status.Status, why condition.Condition) []string {
 	isAboutService := func(c condition.Condition) bool { return c.Code == condition.ServiceNotRunning }
 	if isAboutService(why) || !slices.ContainsFunc(slices.Concat(s.Conditions, s.Notices), isAboutService) {
@@ -68,7 +68,8 @@ func describeMissingService(s status.Status, why condition.Condition) []string {
 	return []string{"no service is running for this cluster"}
 }
 
-// describeQuorum returns "HEALTHY/VOTERS" for the etcd cluster with the smallest quorum margin, or "" if that is unknown.
+// describeQuorum returns "HEALTHY/VOTERS" for the etcd cluster that can tolerate the fewest member failures, or "" if that is
+// unknown.
 func describeQuorum(report health.Report) string {
 	if len(report.Etcd) == 0 {
 		return ""
@@ -113,6 +114,8 @@ func WriteDetails(w io.Writer, s status.Status, now time.Time) error {
 	return err
 }
 
+// describeOperation returns the kind and state of the cluster's current work, such as "rollout, running", or "" if there is
+// none. During an upgrade over several Kubernetes minor versions, it adds which of them is being applied.
 func describeOperation(s status.Status) string {
 	o := s.Operation
 	var state string
@@ -160,6 +163,7 @@ func writeOmittedCount(b *strings.Builder, total int) {
 	}
 }
 
+// writeConditions writes the first maxListed conditions (reasons why a cluster is unhealthy or waits), each with its details.
 func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.Condition) {
 	for _, c := range conditions[:min(len(conditions), maxListed)] {
 		if c.Code == "" {
@@ -173,6 +177,7 @@ func writeConditions(b *strings.Builder, now time.Time, conditions ...condition.
 	writeOmittedCount(b, len(conditions))
 }
 
+// describeCondition returns the detail lines of a problem or wait: since when, who must act, what to do next, and its code.
 func describeCondition(c condition.Condition, now time.Time) (lines []string) {
 	if !c.Since.IsZero() {
 		lines = append(lines, fmt.Sprintf("since %s (%s)", formatClock(c.Since, now), printable.Duration(now.Sub(c.Since))))

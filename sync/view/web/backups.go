@@ -8,7 +8,7 @@ import (
 // A Backup is the state of one etcd cluster's backups.
 type Backup struct {
 	Etcd string `json:"etcd"`
-	// Newest is when the newest backup was taken, and Checked when a backup was last verified; zero for never.
+	// Newest is when the newest backup was taken, and Checked when one was last verified by a test restore; zero for never.
 	Newest  time.Time `json:"newest,omitzero"`
 	Checked time.Time `json:"checked,omitzero"`
 	// Revision and Keys are what that verification restored. Revision is 0 if it restored nothing.
@@ -18,7 +18,8 @@ type Backup struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-// SetBackups sets the backups to show for a cluster. backups is nil if they are not verified.
+// SetBackups sets the backups to show for a cluster. backups is nil if the service does not test-restore this cluster's
+// backups.
 func (b *Board) SetBackups(cluster string, backups []Backup) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

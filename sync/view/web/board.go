@@ -51,7 +51,8 @@ type Head struct {
 	clusters []string
 }
 
-// NewBoard returns an empty board that stores runs in dir. It does no I/O; call [Board.Open] before use.
+// NewBoard returns an empty board that stores the records of reconciles (runs) in dir. It does no I/O; call [Board.Open]
+// before use.
 func NewBoard(dir string, log *slog.Logger) *Board {
 	return &Board{
 		store: runStore{dir}, log: log, now: time.Now, changed: make(chan struct{}),
@@ -125,8 +126,9 @@ func (b *Board) SetPause(cluster string, pause *state.Pause) {
 	}
 }
 
-// SetHead sets the head commit of a repository. Clusters that the commit no longer defines are removed from the board, but their
-// history stays available. extraClusters are the clusters that are reconciled without valid manifests.
+// SetHead sets the head commit of a repository. Clusters that the commit no longer defines are removed from the board, but
+// their history stays available. units are the commit's decoded manifests, by path. extraClusters stay on the board even if
+// they have no valid manifests.
 func (b *Board) SetHead(repository string, commit Commit, units map[string]manifests.Unit, extraClusters ...string) {
 	head := Head{Repository: repository, Commit: commit, clusters: slices.Clone(extraClusters)}
 	for _, path := range slices.Sorted(maps.Keys(units)) {
@@ -159,6 +161,7 @@ type boardRecorder struct {
 	audit.Recorder
 }
 
+// Begin saves the start of a reconcile in the audit log, and then shows the reconcile as running.
 func (rec boardRecorder) Begin(r audit.Record) error {
 	r.ID = cmp.Or(r.ID, rand.Text())
 	if err := rec.Recorder.Begin(r); err != nil {
@@ -175,6 +178,7 @@ func (rec boardRecorder) Begin(r audit.Record) error {
 	return nil
 }
 
+// Record stores a finished reconcile for the UI, and then forwards it to the audit log.
 func (rec boardRecorder) Record(ctx context.Context, r audit.Record) error {
 	subject := rec.subject(r.Commit)
 	rec.updateBoard(r.Cluster, func(b *Board) error {
@@ -195,6 +199,7 @@ func (rec boardRecorder) Forget(cluster string) error {
 	return rec.Recorder.Forget(cluster)
 }
 
+// Interrupt stores the cluster's running reconcile, if any, as interrupted, and then forwards the call to the audit log.
 func (rec boardRecorder) Interrupt(ctx context.Context, cluster, reason string) error {
 	rec.updateBoard(cluster, func(b *Board) error {
 		run, begun := b.takeRunLocked(cluster)

@@ -15,11 +15,13 @@ import (
 type Cluster struct {
 	status.Status
 	Commit Commit `json:"commit"`
-	// Pause is set while an operator has paused the cluster. The annotation quorate.dev/paused shows in Conditions only.
+	// Pause is set while an operator has paused the cluster. A pause by the annotation quorate.dev/paused does not set it, and
+	// appears only in Conditions.
 	Pause *state.Pause `json:"pause,omitempty"`
-	// Backups is set if the cluster's backups are verified.
+	// Backups is set if the service is configured to test-restore the cluster's etcd backups.
 	Backups []Backup `json:"backups,omitempty"`
-	// EstimatedEnd is the estimated time at which all stages finish. It is zero unless the sync is progressing.
+	// EstimatedEnd is the estimated time at which the rolling updates of all instance groups finish. It is zero unless a
+	// change is running.
 	EstimatedEnd time.Time `json:"ends,omitzero"`
 	// Rollouts are the recent rollouts, newest first.
 	Rollouts []rollouts.Record `json:"rollouts,omitempty"`
@@ -34,7 +36,8 @@ type Commit struct {
 	Author  string `json:"author,omitempty"`
 }
 
-// Reason returns [status.Status.MainCondition] for templates, or nil if there is no condition.
+// Reason returns the one problem to show for the cluster: its worst health problem, or else the main reason why AWS does not
+// match the manifests. It returns nil if there is neither.
 func (c Cluster) Reason() *condition.Condition {
 	if why := c.MainCondition(); why.Code != "" {
 		return &why
@@ -42,7 +45,7 @@ func (c Cluster) Reason() *condition.Condition {
 	return nil
 }
 
-// Text returns the sentence to show for a cluster whose [Cluster.Reason] is nil.
+// Text returns the sentence to show for a cluster that has no problem to report.
 func (c Cluster) Text() string {
 	if !c.Applied {
 		return "Changes were applied. The next reconcile verifies them."
@@ -54,7 +57,8 @@ func (c Cluster) Text() string {
 	return text + "."
 }
 
-// Problems returns the health findings, if health needs attention, followed by the sync conditions.
+// Problems returns the health problems, if the cluster is unexpectedly not healthy, followed by the reasons why AWS does not
+// match the manifests.
 func (c Cluster) Problems() []condition.Condition {
 	if !c.Health.NeedsAttention() {
 		return c.Conditions
@@ -62,7 +66,8 @@ func (c Cluster) Problems() []condition.Condition {
 	return slices.Concat(c.Health.Findings, c.Conditions)
 }
 
-// Tone returns the state that determines the cluster's color: its health if that needs attention, and otherwise its sync state.
+// Tone returns the state that determines the cluster's color: its health if it is unexpectedly not healthy, and otherwise its
+// sync state, such as Synced or Blocked.
 func (c Cluster) Tone() string {
 	if c.Health.NeedsAttention() {
 		return string(c.Health.State)
@@ -70,7 +75,7 @@ func (c Cluster) Tone() string {
 	return string(c.Sync)
 }
 
-// Summarize converts a Cluster that was decoded from the API to a status, without the layout.
+// Summarize converts a Cluster that was decoded from the API to a status, without the details of its instances and zones.
 func (c Cluster) Summarize() status.Status {
 	s := c.Status
 	s.Commit = c.Commit.Hash

@@ -28,7 +28,8 @@ type Config struct {
 	SignIn *SignIn
 	// Check, if set, starts a reconcile of the cluster at the request of the user named by.
 	Check func(cluster, by string)
-	// Pause and Resume return once the state store has the change. They are nil for a plan-only service.
+	// Pause and Resume stop and continue all changes to a cluster, and return once the state store has recorded that. They are
+	// nil if the service runs with --plan-only.
 	Pause, Resume func(ctx context.Context, cluster string, r state.Request) error
 	// PublicURL is the UI's external URL, or nil if it has none. If the URL has a path, a reverse proxy must strip it.
 	PublicURL *url.URL

@@ -12,8 +12,9 @@ const (
 	heartbeatInterval = 15 * time.Second
 )
 
-// serveEvents streams server-sent events: "changed" when the board changes, and "nothing" as a heartbeat. After "changed",
-// live.js fetches its page again. That is cheap, because pages show stored results and never call AWS.
+// serveEvents streams server-sent events: "changed" when any cluster data that the pages show changes, and "nothing" as a
+// heartbeat. After "changed", live.js fetches its page again. That is cheap, because pages show stored results and never call
+// AWS.
 func (b *Board) serveEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer the events

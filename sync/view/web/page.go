@@ -54,8 +54,8 @@ func formatStepOutcome(s audit.Step, running bool) string {
 	return s.State
 }
 
-// formatMargins describes the etcd members before, during and after a stage. It merges the etcd clusters into one text if they
-// all have the same numbers.
+// formatMargins describes the etcd members before, during and after the rolling update of one control-plane group. It merges
+// the etcd clusters into one text if they all have the same numbers.
 func formatMargins(all []render.Margin) string {
 	var perEtcd, unnamed []string
 	for _, m := range all {
@@ -85,7 +85,7 @@ type page struct {
 	State string
 	Path  []breadcrumb
 	Who   user
-	// CanPause is false for a plan-only service.
+	// CanPause is false if the service runs with --plan-only.
 	CanPause bool
 	// Data is the page's content, which the API returns as JSON. For a message page it is a string.
 	Data any
@@ -135,7 +135,7 @@ func summarizeMostUrgent(all []Cluster) string {
 	return fmt.Sprintf("%d %s", n, all[0].Tone())
 }
 
-// maxRecentItems is the number of runs, and of plans, that a cluster's page lists.
+// maxRecentItems is the number of reconciles, and of pull request plans, that a cluster's page lists.
 const maxRecentItems = 5
 
 // clusterPage returns the page with a cluster's current state, or false if the cluster is not managed. plans may be nil.

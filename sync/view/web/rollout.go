@@ -37,8 +37,8 @@ func (b *Board) SetAuditFailure(repository string, why condition.Condition) {
 	b.notifyChangeLocked()
 }
 
-// ActiveRollout returns the latest rollout if it has no result yet, or if it has halted and the commit is not applied. Otherwise
-// it returns nil.
+// ActiveRollout returns the latest rollout if it has no result yet, or if it stopped after making something unhealthy and the
+// manifests are still not fully applied. Otherwise it returns nil.
 func (c Cluster) ActiveRollout() *rollouts.Record {
 	if len(c.Rollouts) == 0 {
 		return nil

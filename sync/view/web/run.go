@@ -12,7 +12,8 @@ import (
 type Run struct {
 	// Record is the reconcile's audit record. Its Result is empty while the reconcile is running.
 	Record audit.Record `json:"record"`
-	// Plan counts the planned changes by effect, such as "12 create, 3 roll". Risk is the plan's risk class.
+	// Plan counts the planned changes by effect, such as "12 create, 3 roll". Risk says how disruptive the plan is, such as
+	// "rolling" or "destructive".
 	Plan string `json:"plan,omitempty"`
 	Risk string `json:"risk,omitempty"`
 	// Subject is the first line of the commit's message.
@@ -55,7 +56,7 @@ func (r *Run) updateStep(step audit.Step) {
 	}
 }
 
-// isRepeatOf reports whether r changed nothing, and has the same commit, result, condition codes and steps as the previous run.
+// isRepeatOf reports whether r changed nothing, and has the same commit, result, reason codes and steps as the previous run.
 func (r Run) isRepeatOf(previous Run) bool {
 	if r.Record.Result == audit.Changed || r.Done() > 0 {
 		return false

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxRunsPerCluster limits the stored runs of one cluster. maxRunsTotal limits those of all clusters, so that short-lived
-	// clusters do not fill the disk.
+	// maxRunsPerCluster limits the stored runs (records of reconciles) of one cluster. maxRunsTotal limits those of all
+	// clusters, so that short-lived clusters do not fill the disk.
 	maxRunsPerCluster = 50
 	maxRunsTotal      = 2000
 )
