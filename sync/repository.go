@@ -128,7 +128,7 @@ func (s *Service) openRepository(cfg repositories.Repository, work, probes *queu
 	return r, nil
 }
 
-// openDocument opens one of the repository's documents in the service's state.
+// openDocument opens a JSON file of this repository, such as its unposted statuses, in the service's state in S3.
 func (r *repository) openDocument(name string) (*state.Document, error) {
 	if r.Name != "" {
 		name = "repositories/" + r.Name + "/" + name

@@ -20,7 +20,7 @@ type progress struct {
 	Path string `json:"path,omitempty"`
 	// Files is the hash of the cluster's files at Applied.
 	Files string `json:"filesHash,omitempty"`
-	// Allowed is the last commit that the rules allowed the cluster to start applying.
+	// Allowed is the last commit that the rules in quorate.yaml allowed the cluster to start applying.
 	Allowed string `json:"allowedCommit,omitempty"`
 	// Healthy is when the cluster became healthy with its applied manifests. It starts the soak, the time that later environments
 	// must wait before they get the change.
