@@ -387,11 +387,13 @@ func TestUnhealthyTargetIsReplacedOnlyIfAskedFor(t *testing.T) {
 			*f = fleet{site: live, asg: asg.NewFromConfig(live.aws)}
 			f.template = call(f.ec2.CreateLaunchTemplate(t.Context(), &ec2.CreateLaunchTemplateInput{
 				LaunchTemplateName: aws.String("nodes"), LaunchTemplateData: templateOf("t3.medium")})).must(t).LaunchTemplate.LaunchTemplateId
-			targets := f.served(t, "masters", 1, func(in *asg.CreateAutoScalingGroupInput) { in.HealthCheckType = &tt.check })
+			targets := f.served(t, "masters", 1)
 			id := *f.describe(t, "masters").Instances[0].InstanceId
 			booted(t, network, call(f.ec2.DescribeInstances(t.Context(), &ec2.DescribeInstancesInput{InstanceIds: []string{id}})).must(t).Reservations[0].Instances[0])
 			f.clock.Advance(30 * time.Second)
 			f.wantHealth(t, targets, id, "healthy")
+			// Not earlier: the software boots in real time, and the simulated health checks could fail before it listens.
+			call(f.asg.UpdateAutoScalingGroup(t.Context(), &asg.UpdateAutoScalingGroupInput{AutoScalingGroupName: new("masters"), HealthCheckType: &tt.check})).must(t)
 			f.KillInstance(id)
 			f.clock.Advance(35 * time.Second)
 			gone := !slices.ContainsFunc(f.describe(t, "masters").Instances, func(i types.Instance) bool {

@@ -90,7 +90,7 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	return &bootfiles.TopologyBuilder{
 		Renderer: renderer, Schema: p.KopsSchema, Stores: c.stores, Environment: environment, Registries: p.registries,
 		Account: func(ctx context.Context) (bootfiles.Account, error) {
-			return p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
+			return p.lookupAccount(ctx, c.reader.STS, cluster.Name)
 		},
 		Observe: func(ctx context.Context, scope actual.Scope) (actual.State, error) {
 			scope.Cache = p.cacheOf(cluster.Name)
@@ -99,8 +99,8 @@ func (p *Provider) newKops(ctx context.Context, cluster desired.Cluster) (reconc
 	}, nil
 }
 
-// lookUpAccount returns the ID and partition of the AWS account that the cluster's credentials belong to. The result is cached.
-func (p *Provider) lookUpAccount(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
+// lookupAccount returns the ID and partition of the AWS account that the cluster's credentials belong to. The result is cached.
+func (p *Provider) lookupAccount(ctx context.Context, api *sts.Client, cluster string) (bootfiles.Account, error) {
 	return readThroughCache(ctx, p, "account/"+cluster, func() (bootfiles.Account, error) {
 		out, err := api.GetCallerIdentity(ctx, &sts.GetCallerIdentityInput{})
 		if err != nil {

@@ -258,15 +258,15 @@ func (p *Provider) apiServer(ctx context.Context, cluster desired.Cluster) (stri
 	}
 	if host == "" {
 		var err error
-		if host, err = p.lookUpBalancerDNSName(ctx, cluster); err != nil {
+		if host, err = p.lookupBalancerDNSName(ctx, cluster); err != nil {
 			return "", err
 		}
 	}
 	return "https://" + host + port, nil
 }
 
-// lookUpBalancerDNSName returns the DNS name of the load balancer in front of the API servers.
-func (p *Provider) lookUpBalancerDNSName(ctx context.Context, cluster desired.Cluster) (string, error) {
+// lookupBalancerDNSName returns the DNS name of the load balancer in front of the API servers.
+func (p *Provider) lookupBalancerDNSName(ctx context.Context, cluster desired.Cluster) (string, error) {
 	c, err := p.clusterClients(ctx, cluster)
 	if err != nil {
 		return "", err

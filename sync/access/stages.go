@@ -54,7 +54,7 @@ func (p *Provider) Planner(ctx context.Context, cluster desired.Cluster) (reconc
 		},
 		Identity: &identity.Checker{
 			Account: func(ctx context.Context) (string, error) {
-				account, err := p.lookUpAccount(ctx, c.reader.STS, cluster.Name)
+				account, err := p.lookupAccount(ctx, c.reader.STS, cluster.Name)
 				return account.ID, err
 			},
 			IsResourceGone: func(ctx context.Context, id string) (bool, error) { return actual.IsResourceGone(ctx, c.reader, id) },

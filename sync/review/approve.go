@@ -76,7 +76,7 @@ func (s *Service) syncApprovals(ctx context.Context, cc commandContext, comments
 		return err
 	}
 	roles := map[string]host.Role{}
-	lookUpRole := func(user string) (host.Role, error) {
+	lookupRole := func(user string) (host.Role, error) {
 		known, cached := roles[user]
 		if cached {
 			return known, nil
@@ -89,7 +89,7 @@ func (s *Service) syncApprovals(ctx context.Context, cc commandContext, comments
 		if !r.Approved || r.Commit != cc.pr.Head || cc.approverRefusal(r.Author) != "" {
 			continue
 		}
-		role, err := lookUpRole(r.Author)
+		role, err := lookupRole(r.Author)
 		if err != nil {
 			return err
 		}
@@ -105,14 +105,14 @@ func (s *Service) syncApprovals(ctx context.Context, cc commandContext, comments
 			return err
 		}
 	}
-	return s.revokeInvalidApprovals(cc, comments, reviews, lookUpRole)
+	return s.revokeInvalidApprovals(cc, comments, reviews, lookupRole)
 }
 
 // revokeInvalidApprovals removes the pull request's stored approvals that are no longer valid, or whose reviewer has lost write
 // access.
-func (s *Service) revokeInvalidApprovals(cc commandContext, comments []host.Comment, reviews []host.Review, lookUpRole func(string) (host.Role, error)) error {
+func (s *Service) revokeInvalidApprovals(cc commandContext, comments []host.Comment, reviews []host.Review, lookupRole func(string) (host.Role, error)) error {
 	for _, a := range s.cfg.Approvals.ForPullRequest(cc.pr.Number) {
-		role, err := lookUpRole(a.By)
+		role, err := lookupRole(a.By)
 		if err != nil {
 			return err
 		}

@@ -128,7 +128,7 @@ type merge struct {
 // resolve finds the author and the approvers of a change. An approver has approved either each of its commits, or the plan that
 // covers all of them.
 func (o *originResolver) resolve(ctx context.Context, c change) origin {
-	head, err := o.lookUpMerge(ctx, c.head)
+	head, err := o.lookupMerge(ctx, c.head)
 	if err != nil {
 		return origin{err: err}
 	}
@@ -143,7 +143,7 @@ func (o *originResolver) resolve(ctx context.Context, c change) origin {
 	all := make([]branchCommit, len(mainline))
 	for i, l := range mainline {
 		all[i].MainlineCommit = l
-		if all[i].merge, err = o.lookUpMerge(ctx, l.Hash); err != nil {
+		if all[i].merge, err = o.lookupMerge(ctx, l.Hash); err != nil {
 			return origin{err: err}
 		}
 	}
@@ -255,8 +255,8 @@ func intersectByName[T any](one, other []T, name func(T) string) []T {
 	})
 }
 
-// lookUpMerge returns the pull request and the reviews of a commit, from the cache if possible.
-func (o *originResolver) lookUpMerge(ctx context.Context, commit string) (merge, error) {
+// lookupMerge returns the pull request and the reviews of a commit, from the cache if possible.
+func (o *originResolver) lookupMerge(ctx context.Context, commit string) (merge, error) {
 	if o.cfg.Reviews == nil {
 		return merge{}, nil
 	}
