@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/desired"
 	"github.com/quorate/quorate/sync/access"
@@ -28,11 +30,14 @@ type selection struct {
 	// the last accepted settings: those that Quorate saved in the state store from the last manifests that it allowed to be
 	// applied.
 	healthAccess func() *access.Provider
+	// flags are all flags of the command.
+	flags *pflag.FlagSet
 }
 
 // addPathFlags adds --file and --state-store, and takes the command's arguments as paths of manifests. The default path is the
 // current folder.
 func (s *selection) addPathFlags(c *cobra.Command) {
+	s.flags = c.Flags()
 	addStateStoreFlag(c, &s.store)
 	files := addFileFlag(c)
 	c.Args = func(_ *cobra.Command, args []string) error {
@@ -86,6 +91,7 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 	if err != nil {
 		return nil, nil, err
 	}
+	s.warnOfUnknownClusters(w, m)
 	found = m.clusters
 	isSelected := func(c desired.Cluster) bool { return c.Name == s.name }
 	if i := slices.IndexFunc(found, isSelected); i >= 0 {
@@ -113,6 +119,39 @@ func (s *selection) loadClusters(ctx context.Context, w io.Writer) (found []desi
 		err = noClusterError(s.paths, warnings)
 	}
 	return found, warnings, err
+}
+
+// warnOfUnknownClusters prints a warning for each CLUSTER=VALUE flag that names none of the clusters in m. With a typo in the
+// name, the cluster would silently get the default role or proxy.
+func (s *selection) warnOfUnknownClusters(w io.Writer, m localManifests) {
+	var known []string
+	for _, u := range m.units {
+		known = append(known, u.Names...)
+	}
+	for _, flag := range []string{"cluster-role-arn", "cluster-external-id", "proxy"} {
+		for _, name := range clustersNamedBy(s.flags, flag) {
+			if !slices.Contains(known, name) {
+				fmt.Fprintf(w, "warning: --%s names %s, but %s has no such cluster\n", flag, name, s.describePaths())
+			}
+		}
+	}
+}
+
+// clustersNamedBy returns the clusters in the CLUSTER=VALUE arguments of a flag; none if the command has no such flag.
+func clustersNamedBy(flags *pflag.FlagSet, flag string) (names []string) {
+	if flags == nil {
+		return nil
+	}
+	if values, err := flags.GetStringToString(flag); err == nil {
+		return slices.Sorted(maps.Keys(values))
+	}
+	values, _ := flags.GetStringArray(flag)
+	for _, value := range values {
+		if name, _, found := strings.Cut(value, "="); found && clusterNamePattern.MatchString(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // loadAcceptedClusters loads the selected clusters that have no valid manifests from their last accepted settings in the state

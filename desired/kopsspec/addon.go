@@ -15,6 +15,7 @@ const IgnoreRemedy = "list the file in .quorateignore"
 const (
 	encryptedMessage     = "the document is encrypted with SOPS, which Quorate does not decrypt; to exclude it, " + IgnoreRemedy
 	configurationMessage = "the document is a configuration file, not an API object, so it cannot be installed as an addon; to exclude it, " + IgnoreRemedy
+	encryptionMessage    = "the document is a configuration file with encryption keys; remove it from Git, and store it with quorate secret encryptionconfig --from FILE; if its keys are not secret, " + IgnoreRemedy
 	unnamedMessage       = "the document has no metadata.name, so it cannot be installed as an addon; name it, or " + IgnoreRemedy
 )
 
@@ -56,6 +57,8 @@ func (d *decoder) checkAddon(v *value) bool {
 func (d *decoder) checkAPIObject(v *value) {
 	hasName := v.lookup("metadata", "name").text != ""
 	switch {
+	case isConfigurationFile(v) && v.lookup("kind").text == "EncryptionConfiguration":
+		d.errorf(v, "", encryptionMessage)
 	case isConfigurationFile(v):
 		d.errorf(v, "", configurationMessage)
 	case hasName:
