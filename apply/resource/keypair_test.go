@@ -63,3 +63,17 @@ func wantKeyPair(t *testing.T, w *world, want topology.KeyPair) {
 		t.Error("AWS does not know the key's fingerprint")
 	}
 }
+
+func TestKeyPairOfAnotherOwnerIsNotRecordedAsCreated(t *testing.T) {
+	w := simulatedWorld(t, testRegion)
+	foreign := aKeyPair()
+	foreign.Tags = topology.Tags{"team": "red"}
+	w.create(t, foreign)
+	delete(w.ids, foreign.Ref())
+	if err := w.tryCreate(t, aKeyPair()); err == nil {
+		t.Error("the name conflict is not reported")
+	}
+	if id, recorded := w.ids[foreign.Ref()]; recorded {
+		t.Errorf("the key pair is recorded as %s", id)
+	}
+}

@@ -187,6 +187,18 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 	}
 }
 
+func TestTheSummaryGivesATotalOnlyIfAllPricesAreKnown(t *testing.T) {
+	for want, disk := range map[string]float64{"+$10.00 a month, to $85.00.": 5, "+$10.00 a month.": math.NaN()} {
+		bill := func(instances float64) prices.Bill {
+			return prices.Bill{{Description: "instances", Monthly: instances}, {Description: "disk", Monthly: disk}}
+		}
+		p := Plan{Cost: prices.Comparison{Region: "r", Currency: "USD", Now: bill(70), After: bill(80)}}
+		if got := p.costSummary(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAChangeWithoutAPriceIsNotCalledFree(t *testing.T) {
 	bill := func(disk string) prices.Bill {
 		return prices.Bill{{Description: "instances", Monthly: 70}, {Description: disk, Monthly: math.NaN()}}
