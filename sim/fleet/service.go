@@ -44,6 +44,9 @@ const (
 
 // An Event is something that the service did. It holds no plan, so that keeping all events costs little memory.
 type Event struct {
+	// Context is the name of a posted commit status, such as quorate/apply/NAME.
+	Context string
+
 	Type    EventType
 	At      time.Time
 	Cluster string // of a reconcile or a status
@@ -222,7 +225,7 @@ func newServiceConfig(template *Template, repository, stateDir string, emit func
 				stamp(describeResult(reason, c.Name, r))
 			},
 			OnStatus: func(s commitstatus.Status) {
-				stamp(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Text: fmt.Sprint(s.State, ": ", s.Description)})
+				stamp(Event{Type: Posted, Cluster: clusterName.FindString(s.Context), Commit: s.Commit, Context: s.Context, Text: fmt.Sprint(s.State, ": ", s.Description)})
 			},
 			OnPoll: func(commit string, _ error) { stamp(Event{Type: Polled, Commit: commit}) }, // the error is logged
 		},

@@ -207,8 +207,9 @@ type onCall struct {
 	// commands is the access of quorate status and quorate check without --server.
 	commands *access.Provider
 
-	commitStatus string
-	audited      map[string]bool
+	// commitStatuses are the latest ones, by context. The statuses of one reconcile are posted in any order.
+	commitStatuses map[string]string
+	audited        map[string]bool
 
 	mu            gosync.Mutex
 	manifests     desired.Cluster
@@ -218,7 +219,7 @@ type onCall struct {
 
 func startOnCall(t *testing.T, f *Fleet) *onCall {
 	t.Helper()
-	o := &onCall{Fleet: f, t: t, name: f.Names[0], audited: map[string]bool{}}
+	o := &onCall{Fleet: f, t: t, name: f.Names[0], audited: map[string]bool{}, commitStatuses: map[string]string{}}
 	o.service = f.Start(func(cfg *sync.Config) {
 		cfg.HealthInterval = 0
 		cfg.Schedule.Rand = func() float64 { return 0.5 } // the same jitter, in whatever order goroutines ask for it
@@ -286,7 +287,7 @@ func (o *onCall) resume() {
 func (o *onCall) runFor(d time.Duration) {
 	o.service.Watch(d, func(e Event) bool {
 		if e.Type == Posted && e.Cluster == o.name {
-			o.commitStatus = e.Text
+			o.commitStatuses[e.Context] = e.Text
 		}
 		return false
 	})
@@ -397,7 +398,8 @@ func (o *onCall) compareOutputs(s situation) string {
 	} else {
 		text += local
 	}
-	text += fmt.Sprintf("commit status: %s\nUI: %s: %s\nmetrics: %s\n", o.commitStatus, stripTags(row[1]), stripTags(row[2]), gauges)
+	text += fmt.Sprintf("commit status: %s\ndrift status: %s\n", o.commitStatuses["quorate/apply/"+o.name], o.commitStatuses["quorate/drift/"+o.name])
+	text += fmt.Sprintf("UI: %s: %s\nmetrics: %s\n", stripTags(row[1]), stripTags(row[2]), gauges)
 	return text + o.takeEvents(s.name, "")
 }
 
