@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/netip"
 	"os"
@@ -178,6 +179,7 @@ func TestHelmRefusesValuesThatCannotBeMeant(t *testing.T) {
 		"name of a Secret":          set(plain, "credentials.keys.gitToken=token"),
 		"webhook.enabled needs":     set(plain, "webhook.enabled=true"),
 		"webhook.ingress needs":     set(plain, "webhook.ingress.enabled=true", "webhook.ingress.host=hooks.example.com"),
+		"uses the name tmp":         set(plain, "extraVolumes[0].name=tmp"),
 		"credentials.keys.ap":       set(plain, "host.app.id=7"),
 		"maxLength":                 append(slices.Clone(plain), listed()...),
 		"/repositories/0/name":      set(nil, "repositories[0].name=A B", "repositories[0].url=https://git.example.com/a.git"),
@@ -471,34 +473,67 @@ var resources = map[string]schema.GroupVersionResource{
 	"ServiceAccount": {Version: "v1", Resource: "serviceaccounts"},
 }
 
-// TestKubernetesTakesWhatTheChartMakes creates it, in a namespace that lets only restricted pods in.
+// install creates the rendered objects in a new namespace that admits only restricted pods, and waits for both replicas.
+func install(t *testing.T, control *kubetest.ControlPlane, name string, objects []unstructured.Unstructured) {
+	t.Helper()
+	client, err := dynamic.NewForConfig(control.Config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
+	if _, err := control.Client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, u := range objects {
+		if strings.HasPrefix(u.GetAPIVersion(), "monitoring.coreos.com/") {
+			continue // this cluster has no Prometheus operator
+		}
+		u.SetNamespace(name)
+		if _, err := client.Resource(resources[u.GetKind()]).Namespace(name).Create(t.Context(), &u, metav1.CreateOptions{FieldValidation: metav1.FieldValidationStrict}); err != nil {
+			t.Errorf("%s %s: %v", u.GetKind(), u.GetName(), err)
+		}
+	}
+	awaitPods(t, control, name, 2)
+}
+
+func awaitPods(t *testing.T, control *kubetest.ControlPlane, namespace string, want int) {
+	t.Helper()
+	control.Await(t, fmt.Sprintf("namespace %s has %d pods", namespace, want), func(ctx context.Context) (bool, error) {
+		pods, err := control.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/instance=ops"})
+		return err == nil && len(pods.Items) == want, err
+	})
+}
+
 func TestKubernetesTakesWhatTheChartMakes(t *testing.T) {
 	sets := map[string][]unstructured.Unstructured{}
 	for name, values := range each {
 		sets[name] = render(t, values...)
 	}
 	control := kubetest.Start(t)
-	client, err := dynamic.NewForConfig(control.Config)
+	for name, objects := range sets {
+		install(t, control, name, objects)
+	}
+}
+
+// The script the-on-call-page-works runs the page's other commands.
+func TestKubectlCommandsOfTheOnCallPage(t *testing.T) {
+	page, err := os.ReadFile("../docs/how-to/on-call.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, all := range sets {
-		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}}}
-		if _, err := control.Client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{}); err != nil {
-			t.Fatal(err)
+	objects := render(t, plain...)
+	control := kubetest.Start(t)
+	install(t, control, "quorate", objects)
+
+	programs := filepath.Dir(testprocess.Require(t, "kubernetes/kubectl"))
+	commands := regexp.MustCompile(`(?m)^ *kubectl .+$`).FindAllString(string(page), -1)
+	// The first command stops the service, and later ones read its pods.
+	for _, command := range slices.Backward(commands) {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(command, "NAMESPACE", "quorate"))
+		cmd.Env = append(os.Environ(), "PATH="+programs+":"+os.Getenv("PATH"), "HOME="+t.TempDir(), "KUBECONFIG="+control.Kubeconfig(t))
+		if output, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", command, err, output)
 		}
-		for _, u := range all {
-			if strings.HasPrefix(u.GetAPIVersion(), "monitoring.coreos.com/") {
-				continue // the operator's; this cluster has none
-			}
-			u.SetNamespace(name)
-			if _, err := client.Resource(resources[u.GetKind()]).Namespace(name).Create(t.Context(), &u, metav1.CreateOptions{FieldValidation: metav1.FieldValidationStrict}); err != nil {
-				t.Errorf("%s %s: %v", u.GetKind(), u.GetName(), err)
-			}
-		}
-		control.Await(t, "the pods of "+name+" are let in", func(ctx context.Context) (bool, error) {
-			pods, err := control.Client.CoreV1().Pods(name).List(ctx, metav1.ListOptions{LabelSelector: "app.kubernetes.io/instance=ops"})
-			return err == nil && len(pods.Items) == 2, err
-		})
 	}
+	awaitPods(t, control, "quorate", 0)
 }

@@ -11,12 +11,15 @@ package = rm -rf $(@D) && $(call conda,$(@D)/prefix,$(1)) && cd $(@D) && ln -s $
 compile = go run -C $(1) -exec 'sh -c "mkdir -p $(CURDIR)/$(@D) && install $$0 $(CURDIR)/$(@D)"'
 
 .PHONY: integration-programs
-integration-programs: build bin/chaos-member bin/kubernetes/kube-apiserver bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
+integration-programs: build bin/chaos-member bin/kubernetes/kubectl bin/gitea/gitea $(HELM) bin/prometheus/firing bin/axe/axe.min.js
+
+# One rule installs all programs of Kubernetes. kubectl is the last.
+bin/kubernetes/kube-apiserver: bin/kubernetes/kubectl
 
 ifneq ($(MICROMAMBA),)
 
-bin/kubernetes/kube-apiserver:
-	$(call package,kubernetes-server=1.34.3,kube-apiserver kube-controller-manager kube-scheduler)
+bin/kubernetes/kubectl:
+	$(call package,kubernetes-server=1.34.3 kubernetes-client=1.34.3,kube-apiserver kube-controller-manager kube-scheduler kubectl)
 
 bin/gitea/gitea:
 	$(call package,gitea=1.25.5,gitea)
@@ -30,8 +33,8 @@ $(LINTER):
 
 else
 
-bin/kubernetes/kube-apiserver: hack/tools/kubernetes/go.mod hack/tools/kubernetes/go.sum
-	for program in scheduler controller-manager apiserver; do $(call compile,$(<D)) k8s.io/kubernetes/cmd/kube-$$program; done
+bin/kubernetes/kubectl: hack/tools/kubernetes/go.mod hack/tools/kubernetes/go.sum
+	for program in kube-{apiserver,controller-manager,scheduler} kubectl; do $(call compile,$(<D)) k8s.io/kubernetes/cmd/$$program; done
 
 # Gitea's go.mod replaces modules, so it is built in its own folder. go.sum here says what must be in that folder.
 bin/gitea/gitea: hack/tools/gitea/go.mod hack/tools/gitea/go.sum

@@ -59,10 +59,7 @@ docs/reference/audit-log.md lists what it can and cannot detect.`,
 		ValidArgsFunction: func(c *cobra.Command, args []string, _ string) (clusters []string, _ cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				trail, _, _ := readAuditLog(o.repo) // without notes, the manifests still provide names
-				clusters = listClusterNames(c.Context(), []string{o.repo})
-				for _, r := range trail.Records() {
-					clusters = append(clusters, r.Cluster)
-				}
+				clusters = append(listClusterNames(c.Context(), []string{o.repo}), recordedClusters(trail)...)
 			}
 			slices.Sort(clusters)
 			return slices.Compact(clusters), cobra.ShellCompDirectiveNoFileComp
@@ -99,6 +96,9 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+	if recorded := recordedClusters(trail); len(args) == 1 && !slices.Contains(recorded, args[0]) {
+		return fmt.Errorf("the audit log has no cluster %s, only: %s", args[0], printable.Line(strings.Join(recorded, ", ")))
+	}
 	entries := slices.DeleteFunc(trail.Entries(), func(e audit.Entry) bool {
 		isOtherCluster := len(args) == 1 && e.Cluster != args[0]
 		return e.Ended.Before(since) || isOtherCluster
@@ -120,14 +120,22 @@ func (o *historyOptions) printHistory(w io.Writer, args []string) error {
 	return nil
 }
 
+// recordedClusters returns the sorted names of the clusters that have a record in the audit log.
+func recordedClusters(trail audit.Trail) (names []string) {
+	for _, r := range trail.Records() {
+		names = append(names, r.Cluster)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // isPathArgument reports whether arg has a slash or is an existing folder. A cluster's manifests are often in a folder of the same
 // name, so a folder does not count if the audit log has that cluster, or if readErr says that the notes are not fetched yet.
 func isPathArgument(arg string, trail audit.Trail, readErr error) bool {
 	if strings.Contains(arg, "/") {
 		return true
 	}
-	isCluster := slices.ContainsFunc(trail.Records(), func(r audit.Record) bool { return r.Cluster == arg })
-	if isCluster || errors.Is(readErr, gitrepo.ErrNoNotes) {
+	if slices.Contains(recordedClusters(trail), arg) || errors.Is(readErr, gitrepo.ErrNoNotes) {
 		return false
 	}
 	info, err := os.Stat(arg)

@@ -247,8 +247,8 @@ func runbookCommand(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 	prelude := `set -eEo pipefail; trap 'echo "exit $?: $BASH_COMMAND" >&2' ERR
-kubectl() { :; }
-systemctl() { :; }
+kubectl() { :; }   # TestKubectlCommandsOfTheOnCallPage in charts runs these against a real API server
+systemctl() { :; } # tests have no systemd
 source runbook.sh
 `
 	ts.Check(ts.Exec("bash", "-c", prelude+strings.Join(commands, "\n")))

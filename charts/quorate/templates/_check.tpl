@@ -22,5 +22,8 @@
 {{- if and .issuer (not (and .clientID .secret $.Values.web.publicURL (or .viewers .operators))) }}{{ fail "web.signIn.issuer needs clientID, secret, viewers or operators, and web.publicURL" }}{{ end }}
 {{- if and (not .issuer) (or .clientID .secret .viewers .operators) }}{{ fail "web.signIn needs issuer: without it the pages answer to the pod itself only" }}{{ end }}
 {{- end }}
+{{- range .Values.extraVolumes }}
+{{- if regexMatch "^(state|tmp|config|sign-in|notifications|credentials(-[0-9]+)?)$" .name }}{{ fail (printf "extraVolumes: the chart uses the name %s for its own volume; choose another" .name) }}{{ end }}
+{{- end }}
 {{- if and .Values.webhook.ingress.enabled (not .Values.webhook.enabled) }}{{ fail "webhook.ingress needs webhook.enabled" }}{{ end }}
 {{- end }}

@@ -71,6 +71,18 @@ func TestARepositoryThatWasRenamedOnItsHostIsFollowed(t *testing.T) {
 	}
 }
 
+func TestARedirectLoopIsAnError(t *testing.T) {
+	host, requests := redirecting(t, func(path string) string { return path })
+	r := openWith(t, Config{URL: host.URL + "/clusters.git", Dir: t.TempDir()})
+	_, err := r.Head(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "redirect loop") {
+		t.Errorf("Head() = %v, want an error about a redirect loop", err)
+	}
+	if got := requests(); got != maxRedirects {
+		t.Errorf("the host got %d requests, want %d", got, maxRedirects)
+	}
+}
+
 func TestAPlaceIsSchemeNameAndPort(t *testing.T) {
 	for _, c := range []struct {
 		from, to string

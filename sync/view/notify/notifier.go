@@ -49,7 +49,8 @@ type Config struct {
 	PageURL func(cluster, commit string) string
 	// Rollout, if set, returns the cluster's latest rollout, or a zero record if it has none.
 	Rollout func(cluster string) rollouts.Record
-	// OnResult, if set, is called once for each notice and receiver, when the notice has been sent or has failed for good.
+	// OnResult, if set, is called once for each notice and receiver, when the notice has been sent, has failed for good or was
+	// dropped from a full queue. It must not call the Notifier.
 	OnResult func(service string, sent bool)
 	Log      *slog.Logger
 }
@@ -125,7 +126,8 @@ func (n *Notifier) enqueue(notice Notice) {
 	for i, r := range n.cfg.Receivers {
 		queue := append(n.saved.Outbox[outboxKey(i, r)], queuedNotice{notice, time.Now()})
 		if len(queue) > maxQueued {
-			n.cfg.Log.Warn("too many notifications wait; one is given up", "service", r.Service(), "cluster", queue[0].Notice.Cluster, "kind", queue[0].Notice.Kind)
+			n.cfg.Log.Warn("the notification queue is full; dropping the oldest", "service", r.Service(), "cluster", queue[0].Notice.Cluster, "kind", queue[0].Notice.Kind)
+			n.cfg.OnResult(r.Service(), false)
 			queue = queue[1:]
 		}
 		n.saved.Outbox[outboxKey(i, r)] = queue

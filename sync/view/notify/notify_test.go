@@ -257,12 +257,15 @@ func TestTheOldestNoticeGivesWay(t *testing.T) {
 	p, away := &pager{}, errors.New("no route to host")
 	p.err, p.until = away, time.Now().Add(time.Hour)
 	var log bytes.Buffer
-	n, _ := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
+	n, outcomes := notifier(t, []Receiver{p}, filepath.Join(t.TempDir(), "said.json"), &log)
 	for i := range maxQueued + 1 {
 		n.Observe(haltedAt(fmt.Sprint("cluster-", i)))
 	}
 	if waiting := n.saved.Outbox[outboxKey(0, p)]; len(waiting) != maxQueued || waiting[0].Notice.Cluster != "cluster-1" || !strings.Contains(log.String(), "cluster-0") {
 		t.Errorf("%d wait, the first about %s; log: %s", len(waiting), waiting[0].Notice.Cluster, log.String())
+	}
+	if diff := cmp.Diff([]string{p.Service() + " false"}, outcomes.all); diff != "" {
+		t.Errorf("reported results (-want +got):\n%s", diff)
 	}
 }
 

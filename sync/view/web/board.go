@@ -144,6 +144,8 @@ func (b *Board) SetHead(repository string, commit Commit, units map[string]manif
 	if len(head.Problems) > 0 { // an invalid manifest may be why a cluster is missing, so keep the previous clusters
 		head.clusters = append(head.clusters, b.heads[repository].clusters...)
 	}
+	slices.Sort(head.clusters)
+	head.clusters = slices.Compact(head.clusters)
 	b.heads[repository] = head
 	b.notifyChangeLocked()
 }
